@@ -4,7 +4,7 @@ import { type ConnectionOptions, checkServerIdentity, connect as tlsConnect } fr
 import { type ReplyDecoder, ReplyError, ReplyReader } from '../base/reply-reader.js';
 import { type Argument, encodeRequest, encodeRequests } from '../base/request.js';
 import { type Address, formatAddress } from './address.js';
-import { ConnectionLostError, NodeError } from './errors.js';
+import { ConnectionLostError, NodeError, RefusalError } from './errors.js';
 
 /** Credentials and transport settings. */
 export interface Access {
@@ -189,7 +189,7 @@ export class Connection<T = Value> {
   /** @throws NodeError, also for an error reply */
   async ask(args: readonly Argument[], timeoutMs?: number): Promise<T> {
     const value = await this.request(args, timeoutMs);
-    if (value instanceof ReplyError) throw new NodeError(this.name, value.message);
+    if (value instanceof ReplyError) throw new RefusalError(this.name, value.message, value);
     return value;
   }
 

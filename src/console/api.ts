@@ -1,16 +1,10 @@
 /** Calls the server. The credentials stay in the tab's session storage, so a browser never attaches them by itself. */
-import { type Api, type InputOf, type OutputOf, WRITE_ID_HEADER } from '../http/api/contract.js';
+import { type Api, type InputOf, type OutputOf, READING, WRITE_ID_HEADER } from '../http/api/contract.js';
 import { encodeUtf8 } from './bytes.js';
 
 const STORAGE_KEY = 'kvasir-authorization';
 const TIMEOUT_MS = 15_000;
-const WRITES: readonly string[] = [
-  'replace',
-  'delete',
-  'expire',
-  'command',
-  'switch-over',
-] satisfies (keyof Api)[];
+const UNKNOWN_OUTCOME = 'The command may or may not take effect. Check before you repeat it.';
 
 /** Dispatched on `window` when the user has signed in or out. */
 export const USER_CHANGED = 'kvasir-user-changed';
@@ -20,6 +14,8 @@ export class ApiError extends Error {
   constructor(
     readonly status: number,
     message: string,
+    /** The reply to a write was lost, so the write need not have failed. */
+    readonly isOutcomeUnknown = false,
   ) {
     super(message);
   }
@@ -31,7 +27,7 @@ export class ApiError extends Error {
 }
 
 async function post(name: string, input: unknown, authorization: string | null): Promise<unknown> {
-  const writes = WRITES.includes(name);
+  const writes = !READING.has(name);
   try {
     // Relative to the page, so that a proxy may serve it under any path.
     const response = await fetch(new URL(`api/${name}`, location.origin + location.pathname), {
@@ -44,12 +40,15 @@ async function post(name: string, input: unknown, authorization: string | null):
       body: JSON.stringify(input),
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
-    if (!response.ok) throw new ApiError(response.status, (await response.text()).trim());
-    return await response.json();
+    const { ok, status, headers } = response;
+    if (ok) return await response.json();
+    // A proxy answers with a page of its own if it loses the server's response.
+    const isFromProxy = status >= 502 && headers.get('Content-Type') !== 'text/plain; charset=utf-8';
+    if (writes && isFromProxy) throw new ApiError(status, `The reply was lost. ${UNKNOWN_OUTCOME}`, true);
+    throw new ApiError(status, (await response.text()).trim(), writes && status === 504);
   } catch (error) {
     if (error instanceof ApiError) throw error;
-    const outcome = writes ? ' The command may or may not take effect.' : '';
-    throw new ApiError(0, `The server does not answer.${outcome}`);
+    throw new ApiError(0, `The server does not answer.${writes ? ` ${UNKNOWN_OUTCOME}` : ''}`, writes);
   }
 }
 

@@ -1,8 +1,8 @@
 /** Converts between byte strings and the text that people read and type. */
-import { decodeUtf8, hex, printable, SHORT_ESCAPES } from '../base/printable.js';
+import { decodeUtf8, hex, printable, SHORT_ESCAPES, startOf } from '../base/printable.js';
 import type { Bytes } from '../http/api/contract.js';
 
-export { decodeUtf8, hex, printable };
+export { decodeUtf8, hex, printable, startOf };
 
 export function encodeUtf8(text: string): Bytes {
   return Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join('');

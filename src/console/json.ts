@@ -1,5 +1,5 @@
 /** Changes only the whitespace of JSON text. Parsing and printing it would round big numbers and reorder members. */
-import type { Bytes } from '../http/api/contract.js';
+import type { Bytes, Excerpt } from '../http/api/contract.js';
 import { decodeUtf8 } from './bytes.js';
 
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^ \t\r\n{}[\],:"]+/g;
@@ -10,6 +10,12 @@ const MAX_INDENT_LEVELS = 32;
 export function asJsonContainer(bytes: Bytes): string | null {
   const text = /^[ \t\r\n]*[[{]/.test(bytes) ? decodeUtf8(bytes) : null;
   return text !== null && jsonSyntaxError(text) === null ? text : null;
+}
+
+/** Whether the backslashes in a value are JSON's own escapes. Only the start of a truncated value can be checked. */
+export function hasJsonEscapes({ bytes, length }: Excerpt): boolean {
+  if (!bytes.includes('\\') || !/^[ \t\r\n[{]*"|^[ \t\r\n]*\[/.test(bytes)) return false;
+  return bytes.length < length || jsonSyntaxError(decodeUtf8(bytes) ?? '') === null;
 }
 
 export function jsonSyntaxError(text: string): string | null {

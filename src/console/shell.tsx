@@ -1,7 +1,7 @@
 /** The frame around the screens: navigation, the connection state and the choice of a node. */
 
 import type { VNode } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { SessionInfo } from '../http/api/contract.js';
 import { call, hasCredentials, signOut } from './api.js';
 import { printable } from './bytes.js';
@@ -9,7 +9,7 @@ import { ClientsScreen } from './clients/clients.js';
 import { CommandLogScreen } from './clients/command-log.js';
 import { NodePicker } from './cluster/node-picker.js';
 import { ClusterScreen } from './cluster/screen.js';
-import { CommandScreen, type Transcript } from './command/screen.js';
+import { CommandScreen, type Entry } from './command/screen.js';
 import { Button } from './components/controls.js';
 import { Badge, Notice } from './components/feedback.js';
 import { Brand } from './components/layout.js';
@@ -20,6 +20,7 @@ import { MemoryScreen } from './memory/screen.js';
 import { addSample, type History } from './overview/history.js';
 import { OverviewScreen } from './overview/screen.js';
 import { SearchScreen } from './search/screen.js';
+import { formatSelection, parseSelection } from './selection.js';
 
 const POLL_MS = 1000;
 const SCREENS = {
@@ -40,10 +41,15 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
     (name) => session.clustered || name !== 'cluster',
   );
   const screen = names.find((name) => location.hash.split('?')[0] === `#${name}`) ?? 'overview';
+  const selection = parseSelection(location.hash);
+  // A URL that names only a screen keeps the database.
+  const lastDb = useRef(0);
+  if (location.hash.includes('?')) lastDb.current = selection.db;
+  const db = lastDb.current;
   const [picked, setPicked] = useState('');
   const members = useMembers();
   const node = picked || (members.find(({ isServingPrimary }) => isServingPrimary)?.id ?? '');
-  const [transcript, setTranscript] = useState<Transcript>({ db: 0, entries: [] });
+  const [entries, setEntries] = useState<readonly Entry[]>([]);
   // Polled on every screen, so that the charts have no gaps.
   const history = useQuery<History>(
     async (previous) =>
@@ -75,7 +81,11 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
         <Brand />
         <nav>
           {names.map((name) => (
-            <a key={name} href={`#${name}`} aria-current={name === screen ? 'page' : undefined}>
+            <a
+              key={name}
+              href={formatSelection(name, { db, key: null })}
+              aria-current={name === screen ? 'page' : undefined}
+            >
               {SCREENS[name]}
             </a>
           ))}
@@ -95,11 +105,11 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
         <div class={offline ? 'stack offline' : 'stack'}>
           {screen === 'overview' && <OverviewScreen history={history} members={members} picker={picker} />}
           {screen === 'cluster' && <ClusterScreen />}
-          {screen === 'keys' && <KeysScreen />}
-          {screen === 'search' && <SearchScreen />}
-          {screen === 'memory' && <MemoryScreen clustered={session.clustered} />}
+          {screen === 'keys' && <KeysScreen db={db} selected={selection.key} />}
+          {screen === 'search' && <SearchScreen db={db} />}
+          {screen === 'memory' && <MemoryScreen db={db} clustered={session.clustered} />}
           {screen === 'command' && (
-            <CommandScreen node={node} picker={picker} transcript={transcript} onChange={setTranscript} />
+            <CommandScreen node={node} picker={picker} db={db} entries={entries} onChange={setEntries} />
           )}
           {screen === 'clients' && <ClientsScreen node={node} picker={picker} />}
           {screen === 'log' && <CommandLogScreen node={node} picker={picker} />}

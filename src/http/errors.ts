@@ -1,5 +1,5 @@
 import { toUtf8 } from '../base/bytes.js';
-import { NodeError } from '../client/errors.js';
+import { NodeError, RefusalError } from '../client/errors.js';
 
 export class HttpError extends Error {
   constructor(
@@ -30,6 +30,8 @@ export function toHttpError(error: unknown): HttpError {
   if (error instanceof HttpError) return error;
   if (!(error instanceof NodeError)) throw error;
   const code = /^[A-Z]+(?= )/.exec(error.detail)?.[0];
+  // The error replies of search and of the modules' types often have no code.
+  if (code === undefined && error instanceof RefusalError) return new HttpError(400, toUtf8(error.detail));
   if (code === undefined) return new HttpError(502, error.message);
   if (error.detail.startsWith('ERR max number of clients')) return new HttpError(503, error.detail);
   const advice = code === 'ASK' || code === 'MOVED' ? ". The key's slot is moving; try again." : '';

@@ -1,11 +1,18 @@
 import { expect, test } from 'vitest';
-import { encodeUtf8, parsePattern, printable } from '../../src/console/bytes.js';
+import { encodeUtf8, parsePattern, printable, startOf } from '../../src/console/bytes.js';
 import { parseRanges } from '../../src/console/cluster/slots.js';
 import { compactJson, indentJson } from '../../src/console/json.js';
 import { fromDraft, openDraft, toDraft } from '../../src/console/keys/draft.js';
-import { formatSelection, parseSelection } from '../../src/console/keys/selection.js';
 import { groupByPrefix, weigh } from '../../src/console/memory/estimate.js';
 import { addSample } from '../../src/console/overview/history.js';
+import { formatSelection, parseSelection } from '../../src/console/selection.js';
+
+test('the start of a string ends with a whole character', () => {
+  const bytes = encodeUtf8('aé€😀');
+  const starts = Array.from({ length: 12 }, (_, limit) => printable(startOf(bytes, limit)));
+  expect(starts.join(' ')).toBe(' a a aé aé aé aé€ aé€ aé€ aé€ aé€😀 aé€😀');
+  expect(startOf('\x80\x80\x80', 2)).toBe('\x80\x80');
+});
 
 test('invisible and invalid bytes are escaped, and can be typed into a pattern', () => {
   expect(printable(encodeUtf8('é€😀 \u202e\n\\'))).toBe('é€😀 \\xe2\\x80\\xae\\n\\\\');
@@ -16,10 +23,12 @@ test('invisible and invalid bytes are escaped, and can be typed into a pattern',
 test('any key survives a URL', () => {
   const allBytes = String.fromCharCode(...Array(256).keys());
   for (const key of [null, '', '%41&db=7', allBytes])
-    expect(parseSelection(new URL(formatSelection({ db: 3, key }), 'http://localhost').hash)).toEqual({
-      db: 3,
-      key,
-    });
+    expect(parseSelection(new URL(formatSelection('keys', { db: 3, key }), 'http://localhost').hash)).toEqual(
+      {
+        db: 3,
+        key,
+      },
+    );
 });
 
 test.each([

@@ -1,9 +1,11 @@
 import type { ComponentChildren, VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { contains } from '../../base/slots.js';
 import type { MigrationStatus, SlotMove } from '../../http/api/contract.js';
 import { call } from '../api.js';
 import { printable } from '../bytes.js';
 import { Button } from '../components/controls.js';
-import { Badge, ErrorNotice, type Tone } from '../components/feedback.js';
+import { Badge, ErrorNotice, Notice, type Tone } from '../components/feedback.js';
 import { Card } from '../components/layout.js';
 import { formatBytes, formatDateTime, plural } from '../format.js';
 import { useAction } from '../hooks.js';
@@ -33,6 +35,37 @@ export function MoveItem({
       </div>
       <div class="row">{children}</div>
     </li>
+  );
+}
+
+const DISMISSED_KEY = 'kvasir-dismissed-moves';
+
+/** Reports each failed move until its slots have arrived, it is tried again, or the user dismisses it. */
+export function FailedMoves({ nodes, jobs }: Pick<MigrationsProps, 'nodes' | 'jobs'>): VNode {
+  const [dismissed, setDismissed] = useState(() => sessionStorage.getItem(DISMISSED_KEY) ?? '');
+  const dismiss = (name: string): void => {
+    sessionStorage.setItem(DISMISSED_KEY, `${dismissed} ${name}`);
+    setDismissed(`${dismissed} ${name}`);
+  };
+  const isOpen = (job: MigrationStatus): boolean =>
+    job.state === 'failed' &&
+    !dismissed.includes(job.name) &&
+    !contains(nodes.find(({ id }) => id === job.to)?.slots ?? [], job.slots) &&
+    !jobs.some(
+      ({ running, createdAt, slots }) => (running || createdAt > job.createdAt) && contains(slots, job.slots),
+    );
+  return (
+    <>
+      {jobs.filter(isOpen).map((job) => (
+        <Notice key={job.name} tone="bad">
+          The move of slots {formatRanges(job.slots)} to <NodeName nodes={nodes} id={job.to} />, begun{' '}
+          {formatDateTime(job.createdAt)}, has failed: {printable(job.message)}
+          <button type="button" class="link" onClick={() => dismiss(job.name)}>
+            Dismiss
+          </button>
+        </Notice>
+      ))}
+    </>
   );
 }
 

@@ -10,7 +10,7 @@ import { formatCount, plural } from '../format.js';
 import { useQuery, useReadOnlyReason } from '../hooks.js';
 import { MoveDialog, RebalanceDialog } from './dialogs.js';
 import { useSlotLoad } from './load.js';
-import { Migrations } from './migrations.js';
+import { FailedMoves, Migrations } from './migrations.js';
 import { hasDurableMode, Shards } from './shards.js';
 import { SlotMap } from './slot-map.js';
 import { countSlots, orderByShard, primariesOf, type ShardNode, SLOTS } from './slots.js';
@@ -111,6 +111,7 @@ export function ClusterScreen(): VNode {
             {!ok && <DownNotice nodes={nodes} />}
             {controller && <ControllerNotice {...controller} />}
             <DurableNotice nodes={nodes} />
+            <FailedMoves nodes={nodes} jobs={migrations ?? []} />
             <SlotMap
               nodes={nodes}
               migrations={migrations}

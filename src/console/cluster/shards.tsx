@@ -6,7 +6,7 @@ import { Badge } from '../components/feedback.js';
 import { Card, Swatch } from '../components/layout.js';
 import { type Column, Table } from '../components/table.js';
 import { formatBytes, formatCount, formatMicros } from '../format.js';
-import { countSlots, formatRanges, type ShardNode } from './slots.js';
+import { countSlots, formatRanges, isDown, isFormerPrimary, type ShardNode } from './slots.js';
 
 export function NodeName({ nodes, id }: { nodes: readonly ShardNode[]; id: NodeId }): VNode {
   const node = nodes.find((candidate) => candidate.id === id);
@@ -20,12 +20,16 @@ export function NodeName({ nodes, id }: { nodes: readonly ShardNode[]; id: NodeI
 
 function Health({ problem }: ShardNode): VNode {
   if (problem === null) return <Badge tone="good">online</Badge>;
-  const down = problem.label === 'failed' || problem.label === 'unreachable';
   return (
     <span title={problem.detail}>
-      <Badge tone={down ? 'bad' : 'warn'}>{problem.label}</Badge>
+      <Badge tone={isDown(problem) ? 'bad' : 'warn'}>{problem.label}</Badge>
     </span>
   );
+}
+
+function roleOf(node: ShardNode): string {
+  if (isFormerPrimary(node)) return 'former primary';
+  return node.primaryId === null ? 'primary' : 'replica';
 }
 
 export const hasDurableMode = ({ durable }: ShardNode): boolean => durable !== null && durable.mode !== 'off';
@@ -75,7 +79,7 @@ export function Shards({
           </span>
         ),
     },
-    { title: 'Role', minor: true, cell: ({ primaryId }) => (primaryId === null ? 'primary' : 'replica') },
+    { title: 'Role', minor: true, cell: roleOf },
     { title: 'State', cell: (node) => <Health {...node} /> },
     { title: 'Ranges', kind: 'data', minor: true, cell: ({ slots }) => formatRanges(slots) },
     {

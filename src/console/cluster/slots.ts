@@ -1,6 +1,6 @@
 /** Slot ranges as text, and nodes grouped into shards. */
 import type { ClusterNode, NodeId, NodeStatus, SlotRange } from '../../http/api/contract.js';
-import { seriesColor } from '../colors.js';
+import { AXIS_COLOR, seriesColor } from '../colors.js';
 
 export const SLOTS = 16_384;
 const SHOWN_RANGES = 4;
@@ -38,17 +38,31 @@ export interface ShardNode extends NodeStatus {
   readonly color: string;
 }
 
+/** A primary that is down and has no slots, as after a failover. It is no shard. */
+export function isFormerPrimary({ primaryId, slots, problem }: NodeStatus): boolean {
+  return primaryId === null && slots.length === 0 && isDown(problem);
+}
+
+export function isDown(problem: NodeStatus['problem']): boolean {
+  return problem?.label === 'failed' || problem?.label === 'unreachable';
+}
+
 /** Each primary followed by its replicas. The order is by address, so colours stay when slots move. */
 export function orderByShard(nodes: readonly NodeStatus[]): ShardNode[] {
   const shardOf = ({ id, primaryId }: ClusterNode): NodeId => primaryId ?? id;
   const sorted = nodes.toSorted(
-    (a, b) => Number(a.primaryId !== null) - Number(b.primaryId !== null) || byName(a, b),
+    (a, b) =>
+      Number(isFormerPrimary(a)) - Number(isFormerPrimary(b)) ||
+      Number(a.primaryId !== null) - Number(b.primaryId !== null) ||
+      byName(a, b),
   );
   return [...new Set(sorted.map(shardOf))].flatMap((shard, i) =>
-    sorted.filter((node) => shardOf(node) === shard).map((node) => ({ ...node, color: seriesColor(i) })),
+    sorted
+      .filter((node) => shardOf(node) === shard)
+      .map((node) => ({ ...node, color: isFormerPrimary(node) ? AXIS_COLOR : seriesColor(i) })),
   );
 }
 
 export function primariesOf(nodes: readonly ShardNode[]): ShardNode[] {
-  return nodes.filter(({ primaryId }) => primaryId === null);
+  return nodes.filter((node) => node.primaryId === null && !isFormerPrimary(node));
 }

@@ -23,7 +23,7 @@ export function Notice({ tone, children }: ToneProps): VNode {
 }
 
 export function ErrorNotice({ error }: { error: ApiError | undefined }): VNode | null {
-  return error ? <Notice tone="bad">{error.message}</Notice> : null;
+  return error ? <Notice tone={error.isOutcomeUnknown ? 'warn' : 'bad'}>{error.message}</Notice> : null;
 }
 
 export function Empty({ title, children }: { title: string; children?: ComponentChildren }): VNode {

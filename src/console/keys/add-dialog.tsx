@@ -1,12 +1,13 @@
-/** Adding a key with its first element. */
+/** Adding a key with its first element, and adding an element to a key. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Bytes, CreatableType } from '../../http/api/contract.js';
+import { type Bytes, type CreatableType, MAX_WHOLE_BYTES } from '../../http/api/contract.js';
 import { call } from '../api.js';
 import { encodeUtf8, parseEscapes } from '../bytes.js';
 import { Button, Form, type ReadField, Select } from '../components/controls.js';
 import { ErrorNotice } from '../components/feedback.js';
 import { Dialog } from '../components/layout.js';
+import { formatBytes } from '../format.js';
 import { useAction } from '../hooks.js';
 
 const TYPES: Record<CreatableType, string> = {
@@ -20,6 +21,48 @@ const TYPES: Record<CreatableType, string> = {
 };
 const LABELS: Partial<Record<CreatableType, string>> = { hash: 'Field', stream: 'Field', zset: 'Score' };
 
+/** The types that take further elements, and what they call one. */
+export const ELEMENT_NOUNS: Readonly<Record<string, string>> = {
+  hash: 'field',
+  list: 'element',
+  set: 'member',
+  zset: 'member',
+  stream: 'entry',
+};
+
+function ElementInputs({ type }: { type: CreatableType }): VNode {
+  const label = LABELS[type];
+  return (
+    <>
+      {label !== undefined && (
+        <input
+          name="label"
+          aria-label={label}
+          placeholder={label}
+          autocomplete="off"
+          autocapitalize="none"
+          required
+        />
+      )}
+      <textarea
+        name="value"
+        aria-label="Value"
+        placeholder="Value"
+        rows={4}
+        autocapitalize="none"
+        spellcheck={false}
+      />
+    </>
+  );
+}
+
+function readElement(field: ReadField): { label: Bytes; value: string } {
+  const value = encodeUtf8(field('value'));
+  if (value.length > MAX_WHOLE_BYTES)
+    throw new Error(`The console saves values of up to ${formatBytes(MAX_WHOLE_BYTES)}.`);
+  return { label: parseEscapes(field('label')), value: btoa(value) };
+}
+
 interface AddDialogProps {
   db: number;
   onClose: () => void;
@@ -31,16 +74,9 @@ export function AddDialog({ db, onClose, onSaved }: AddDialogProps): VNode {
   const { run, busy, error } = useAction();
   const save = async (field: ReadField): Promise<void> => {
     const key = parseEscapes(field('key'));
-    await call('create', {
-      db,
-      key,
-      type,
-      label: parseEscapes(field('label')),
-      value: btoa(encodeUtf8(field('value'))),
-    });
+    await call('create', { db, key, type, ...readElement(field) });
     onSaved(key);
   };
-  const label = LABELS[type];
   return (
     <Dialog small title={`Add a key to database ${db}`} onClose={onClose}>
       <Form class="stack" onSubmit={(field) => run(() => save(field))}>
@@ -57,29 +93,46 @@ export function AddDialog({ db, onClose, onSaved }: AddDialogProps): VNode {
           />
           <Select label="Type of the key" options={TYPES} value={type} onChange={setType} />
         </div>
-        {label !== undefined && (
-          <input
-            name="label"
-            aria-label={label}
-            placeholder={label}
-            autocomplete="off"
-            autocapitalize="none"
-            required
-          />
-        )}
-        <textarea
-          name="value"
-          aria-label="Value"
-          placeholder="Value"
-          rows={4}
-          autocapitalize="none"
-          spellcheck={false}
-        />
+        <ElementInputs type={type} />
         <ErrorNotice error={error} />
         <div class="row end">
           <Button onClick={onClose}>Cancel</Button>
           <Button primary disabled={busy}>
             Create key
+          </Button>
+        </div>
+      </Form>
+    </Dialog>
+  );
+}
+
+interface AddElementProps {
+  db: number;
+  name: Bytes;
+  type: CreatableType;
+  onClose: () => void;
+  onSaved: () => void;
+}
+
+export function AddElementDialog({ db, name, type, onClose, onSaved }: AddElementProps): VNode {
+  const { run, busy, error } = useAction();
+  const save = async (field: ReadField): Promise<void> => {
+    await call('add', { db, key: name, type, ...readElement(field) });
+    onSaved();
+  };
+  return (
+    <Dialog
+      small
+      title={`Add ${ELEMENT_NOUNS[type]}${type === 'list' ? ' at the end' : ''}`}
+      onClose={onClose}
+    >
+      <Form class="stack" onSubmit={(field) => run(() => save(field))}>
+        <ElementInputs type={type} />
+        <ErrorNotice error={error} />
+        <div class="row end">
+          <Button onClick={onClose}>Cancel</Button>
+          <Button primary disabled={busy}>
+            Add
           </Button>
         </div>
       </Form>

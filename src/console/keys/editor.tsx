@@ -12,6 +12,7 @@ import { ErrorNotice, Loaded } from '../components/feedback.js';
 import { Dialog, Facts } from '../components/layout.js';
 import { formatBytes } from '../format.js';
 import { useAction, useFocus, useQuery } from '../hooks.js';
+import { asJsonContainer } from '../json.js';
 import { fromDraft, type Notation, openDraft, toDraft } from './draft.js';
 import { ExcerptText } from './excerpt.js';
 
@@ -33,7 +34,9 @@ interface EditorProps {
   onSaved: () => void;
 }
 
-function EditForm({ name, loaded, onClose, onSaved }: EditorProps & { loaded: WholeElement }): VNode {
+function EditForm({ name: chosen, loaded, onClose, onSaved }: EditorProps & { loaded: WholeElement }): VNode {
+  // From here on, the digest tells whether the element is still the same.
+  const { shown, ...name } = chosen;
   const [draft, setDraft] = useState(() => openDraft(loaded.bytes, name.type === 'ReJSON-RL'));
   /** The value that another client has stored meanwhile. Set when the user asks to see it. */
   const [newer, setNewer] = useState<WholeElement>();
@@ -79,7 +82,9 @@ function EditForm({ name, loaded, onClose, onSaved }: EditorProps & { loaded: Wh
       {newer && (
         <section class="stack" aria-label="Stored now">
           <h2>Stored now</h2>
-          <pre class="text stored">{printable(newer.bytes)}</pre>
+          <pre class="text stored">
+            {printable(newer.bytes, asJsonContainer(newer.bytes) === null ? '' : '\\')}
+          </pre>
         </section>
       )}
       <ErrorNotice error={error} />

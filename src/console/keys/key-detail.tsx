@@ -1,27 +1,29 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { type Bytes, MAX_WHOLE_BYTES, type ValuePage } from '../../http/api/contract.js';
-import { call } from '../api.js';
+import { type Bytes, type CreatableType, MAX_WHOLE_BYTES, type ValuePage } from '../../http/api/contract.js';
 import { Button } from '../components/controls.js';
-import { Empty, Loaded } from '../components/feedback.js';
+import { Empty, Loaded, Notice } from '../components/feedback.js';
 import { Facts } from '../components/layout.js';
 import { formatBytes, formatCount, formatTtl, MISSING } from '../format.js';
-import { useQuery, useReadOnlyReason } from '../hooks.js';
+import { useReadOnlyReason } from '../hooks.js';
+import { AddElementDialog, ELEMENT_NOUNS } from './add-dialog.js';
 import { EditDialog } from './editor.js';
 import { ExcerptText } from './excerpt.js';
-import { DeleteDialog, TtlDialog } from './key-dialogs.js';
+import { DeleteDialog, RemoveDialog, RenameDialog, TtlDialog } from './key-dialogs.js';
+import { type OpenValue, useOpenValue } from './open-value.js';
 import { Pager } from './pager.js';
-import { ValueView } from './value-views.js';
+import { type RowAction, ValueView } from './value-views.js';
 
 interface KeyDetailProps {
   db: number;
   name: Bytes;
   onClose: () => void;
+  onRenamed: (key: Bytes) => void;
   /** Called after each load, so that the key browser can update the key's type and TTL. */
   onLoad?: (page: ValuePage) => void;
 }
 
-type OpenDialog = 'delete' | 'ttl' | { readonly type: string; readonly element: Bytes | null };
+type OpenDialog = RowAction | { readonly kind: 'add' | 'rename' | 'ttl' | 'delete'; readonly type: string };
 
 function factsOf(page: ValuePage): Record<string, string> {
   return {
@@ -39,27 +41,31 @@ function Actions({ page, onOpen }: { page: ValuePage; onOpen: (dialog: OpenDialo
   return (
     <div class="row actions">
       {(type === 'string' || typeof page.json === 'string') && (
-        <Button disabled={tooLong} onClick={() => onOpen({ type, element: null })}>
+        <Button disabled={tooLong} onClick={() => onOpen({ kind: 'edit', target: { type, element: null } })}>
           Edit value
         </Button>
       )}
-      <Button onClick={() => onOpen('ttl')}>Change TTL</Button>
+      {type in ELEMENT_NOUNS && (
+        <Button onClick={() => onOpen({ kind: 'add', type })}>Add {ELEMENT_NOUNS[type]}</Button>
+      )}
+      <Button onClick={() => onOpen({ kind: 'ttl', type })}>Change TTL</Button>
+      <Button onClick={() => onOpen({ kind: 'rename', type })}>Rename</Button>
       <span class="muted">
         {tooLong && `Values above ${formatBytes(MAX_WHOLE_BYTES)} cannot be edited here.`}
       </span>
-      <Button danger onClick={() => onOpen('delete')}>
+      <Button danger onClick={() => onOpen({ kind: 'delete', type })}>
         Delete
       </Button>
     </div>
   );
 }
 
-export function KeyDetail({ db, name, onClose, onLoad }: KeyDetailProps): VNode {
+export function KeyDetail({ db, name, onClose, onRenamed, onLoad }: KeyDetailProps): VNode {
   const [trail, setTrail] = useState(['']);
   const [dialog, setDialog] = useState<OpenDialog>();
   const readOnlyReason = useReadOnlyReason();
-  const query = useQuery(() => call('value', { db, key: name, cursor: trail.at(-1)! }), [trail]);
-  const { data } = query;
+  const query = useOpenValue({ db, key: name, cursor: trail.at(-1)! });
+  const data = query.data?.page;
   useEffect(() => {
     if (data) onLoad?.(data);
   }, [data]);
@@ -68,16 +74,37 @@ export function KeyDetail({ db, name, onClose, onLoad }: KeyDetailProps): VNode 
     setDialog(undefined);
     query.refresh();
   };
-  const handlers = { onClose: closeDialog, onSaved: closeDialog };
+  const renderDialog = (open: OpenDialog, page: ValuePage): VNode => {
+    const handlers = { onClose: closeDialog, onSaved: closeDialog };
+    const props = { db, name, ...handlers };
+    switch (open.kind) {
+      case 'add':
+        return <AddElementDialog {...props} type={open.type as CreatableType} />;
+      case 'rename':
+        return <RenameDialog {...props} onSaved={(key) => (key === name ? closeDialog() : onRenamed(key))} />;
+      case 'ttl':
+        return <TtlDialog {...props} ttlMs={page.ttlMs} />;
+      case 'delete':
+        return <DeleteDialog {...props} page={page} />;
+      case 'edit':
+        return <EditDialog name={{ db, key: name, ...open.target }} {...handlers} />;
+      case 'remove':
+        return <RemoveDialog {...props} target={open.target} isLast={page.length === 1} />;
+      case 'field-ttl':
+        return <TtlDialog {...props} field={open.field} ttlMs={open.ttlMs} />;
+    }
+  };
   const pager = <Pager trail={trail} next={data?.next} onChange={setTrail} />;
-  const contents = (page: ValuePage): VNode => {
+  const contents = ({ page, hasChanged }: OpenValue): VNode => {
     if (page.type === 'none')
       return <Empty title="This key no longer exists">It has expired or was deleted.</Empty>;
-    const edit = (element: Bytes): void => setDialog({ type: page.type, element });
     return (
       <>
+        {hasChanged && (
+          <Notice tone="warn">This key has changed since it was shown. Refresh to see its value.</Notice>
+        )}
         <Facts inline facts={factsOf(page)} />
-        <ValueView page={page} pager={pager} onEdit={readOnlyReason === null ? edit : null} />
+        <ValueView page={page} pager={pager} onAction={readOnlyReason === null ? setDialog : null} />
         {readOnlyReason === null ? (
           <Actions page={page} onOpen={setDialog} />
         ) : (
@@ -99,9 +126,7 @@ export function KeyDetail({ db, name, onClose, onLoad }: KeyDetailProps): VNode 
       </div>
       <Loaded query={query}>{contents}</Loaded>
       {data === undefined && pager}
-      {data && dialog === 'delete' && <DeleteDialog db={db} name={name} page={data} {...handlers} />}
-      {data && dialog === 'ttl' && <TtlDialog db={db} name={name} page={data} {...handlers} />}
-      {typeof dialog === 'object' && <EditDialog name={{ db, key: name, ...dialog }} {...handlers} />}
+      {data && dialog && renderDialog(dialog, data)}
     </section>
   );
 }

@@ -1,14 +1,16 @@
-/** Deleting a key and changing its TTL. */
+/** Deleting and renaming a key, removing an element, and changing the TTL of a key or a field. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Bytes, ValuePage } from '../../http/api/contract.js';
+import type { Bytes, ElementName, ValuePage } from '../../http/api/contract.js';
 import { call } from '../api.js';
+import { parseEscapes, printable } from '../bytes.js';
 import { Button, Form, Select } from '../components/controls.js';
 import { ErrorNotice, Notice } from '../components/feedback.js';
 import { Dialog } from '../components/layout.js';
 import { formatBytes, formatSeconds, formatTtl, formatType, plural } from '../format.js';
 import { useAction } from '../hooks.js';
-import { ExcerptText } from './excerpt.js';
+import { ELEMENT_NOUNS } from './add-dialog.js';
+import { ExcerptText, ValueText } from './excerpt.js';
 
 const UNITS = { 1: 'seconds', 60: 'minutes', 3600: 'hours', 86400: 'days' };
 const MAX_TTL_SECONDS = 2 ** 31 - 1;
@@ -16,7 +18,6 @@ const MAX_TTL_SECONDS = 2 ** 31 - 1;
 interface KeyDialogProps {
   db: number;
   name: Bytes;
-  page: ValuePage;
   onClose: () => void;
   onSaved: () => void;
 }
@@ -29,7 +30,13 @@ function KeyName({ name }: { name: Bytes }): VNode {
   );
 }
 
-export function DeleteDialog({ db, name, page, onClose, onSaved }: KeyDialogProps): VNode {
+export function DeleteDialog({
+  db,
+  name,
+  page,
+  onClose,
+  onSaved,
+}: KeyDialogProps & { page: ValuePage }): VNode {
   const { run, busy, error } = useAction();
   const size = page.type === 'string' ? formatBytes(page.length) : plural(page.length, 'element');
   return (
@@ -54,17 +61,97 @@ export function DeleteDialog({ db, name, page, onClose, onSaved }: KeyDialogProp
   );
 }
 
-export function TtlDialog({ db, name, page, onClose, onSaved }: KeyDialogProps): VNode {
+interface RemoveDialogProps extends KeyDialogProps {
+  target: Omit<ElementName, 'db' | 'key'>;
+  isLast: boolean;
+}
+
+export function RemoveDialog({ db, name, target, isLast, onClose, onSaved }: RemoveDialogProps): VNode {
+  const { run, busy, error } = useAction();
+  const noun = ELEMENT_NOUNS[target.type];
+  const bytes = target.shown ?? target.element!;
+  return (
+    <Dialog small title={`Remove this ${noun}?`} onClose={onClose}>
+      <p class="data subject">
+        <ValueText bytes={bytes} length={bytes.length} />
+      </p>
+      <p>{isLast && 'It is the last one, so the key is deleted too. '}This cannot be undone.</p>
+      <ErrorNotice error={error} />
+      <div class="row end">
+        <Button onClick={onClose}>Cancel</Button>
+        <Button
+          danger
+          primary
+          disabled={busy}
+          onClick={() => run(() => call('remove', { db, key: name, ...target }).then(onSaved))}
+        >
+          Remove {noun}
+        </Button>
+      </div>
+    </Dialog>
+  );
+}
+
+export function RenameDialog({
+  db,
+  name,
+  onClose,
+  onSaved,
+}: Omit<KeyDialogProps, 'onSaved'> & { onSaved: (key: Bytes) => void }): VNode {
+  const { run, busy, error } = useAction();
+  const save = async (text: string): Promise<void> => {
+    const to = parseEscapes(text);
+    await call('rename', { db, key: name, to });
+    onSaved(to);
+  };
+  return (
+    <Dialog small title="Rename this key" onClose={onClose}>
+      <KeyName name={name} />
+      <Form class="stack" onSubmit={(field) => run(() => save(field('to')))}>
+        <input
+          name="to"
+          aria-label="New name"
+          defaultValue={printable(name)}
+          autocomplete="off"
+          autocapitalize="none"
+          required
+          autofocus
+        />
+        <ErrorNotice error={error} />
+        <div class="row end">
+          <Button onClick={onClose}>Cancel</Button>
+          <Button primary disabled={busy}>
+            Rename key
+          </Button>
+        </div>
+      </Form>
+    </Dialog>
+  );
+}
+
+interface TtlDialogProps extends KeyDialogProps {
+  /** Without it, the TTL is the key's. */
+  field?: Bytes;
+  ttlMs: number | null;
+}
+
+export function TtlDialog({ db, name, field, ttlMs, onClose, onSaved }: TtlDialogProps): VNode {
   const [amount, setAmount] = useState('');
   const [unit, setUnit] = useState('3600');
   const { run, busy, error } = useAction();
   const seconds = Math.round(Number(amount) * Number(unit));
   const valid = seconds >= 1 && seconds <= MAX_TTL_SECONDS;
   const save = (change: { seconds: number } | { persist: true }): void =>
-    run(() => call('expire', { db, key: name, ...change }).then(onSaved));
+    run(() =>
+      call('expire', { db, key: name, ...(field !== undefined && { field }), ...change }).then(onSaved),
+    );
   return (
-    <Dialog small title="Change the TTL" onClose={onClose}>
-      <KeyName name={name} />
+    <Dialog
+      small
+      title={field === undefined ? 'Change the TTL' : 'Change the TTL of this field'}
+      onClose={onClose}
+    >
+      <KeyName name={field ?? name} />
       <Form class="stack" onSubmit={() => save({ seconds })}>
         <div class="row">
           <label class="row">
@@ -79,14 +166,18 @@ export function TtlDialog({ db, name, page, onClose, onSaved }: KeyDialogProps):
             />
           </label>
           <Select<string> label="Unit" options={UNITS} value={unit} onChange={setUnit} />
-          <span class="muted">Now: {page.ttlMs === null ? 'no TTL' : formatTtl(page.ttlMs)}</span>
+          <span class="muted">Now: {ttlMs === null ? 'no TTL' : formatTtl(ttlMs)}</span>
         </div>
-        {valid && <Notice tone="warn">The key will be deleted in {formatSeconds(seconds)}.</Notice>}
+        {valid && (
+          <Notice tone="warn">
+            The {field === undefined ? 'key' : 'field'} will be deleted in {formatSeconds(seconds)}.
+          </Notice>
+        )}
         {!valid && amount !== '' && <Notice tone="plain">A TTL is between 1 second and 68 years.</Notice>}
         <ErrorNotice error={error} />
         <div class="row end">
           <Button onClick={onClose}>Cancel</Button>
-          {page.ttlMs !== null && (
+          {ttlMs !== null && (
             <Button disabled={busy} onClick={() => save({ persist: true })}>
               Remove TTL
             </Button>

@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Bytes, InputOf, KeyPage, KeySummary } from '../../http/api/contract.js';
 import { call } from '../api.js';
-import { printable } from '../bytes.js';
+import { printable, startOf } from '../bytes.js';
 import { Button } from '../components/controls.js';
 import { Badge, Empty, Loaded } from '../components/feedback.js';
 import { Card } from '../components/layout.js';
@@ -46,7 +46,7 @@ function KeyItem({ name, type, ttlMs, selected, onSelect }: KeySummary & Selecta
         onClick={() => onSelect(name.bytes)}
       >
         <Badge tone={type === null ? 'warn' : 'plain'}>{formatType(type ?? '?')}</Badge>
-        <bdi>{printable(name.bytes.slice(0, SHOWN_NAME_BYTES)) || '(empty name)'}</bdi>
+        <bdi>{printable(startOf(name.bytes, SHOWN_NAME_BYTES)) || '(empty name)'}</bdi>
         <span class="muted">{cut ? 'name too long' : ttlMs !== null && formatTtl(ttlMs)}</span>
       </button>
     </li>

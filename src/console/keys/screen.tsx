@@ -1,29 +1,31 @@
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useMemo, useRef, useState } from 'preact/hooks';
 import { KEY_TYPES } from '../../base/key-types.js';
 import type { Bytes } from '../../http/api/contract.js';
 import { parsePattern } from '../bytes.js';
 import { Button, Form, Select } from '../components/controls.js';
 import { Empty } from '../components/feedback.js';
 import { Heading } from '../components/layout.js';
-import { useReadOnlyReason, useWindowEvent } from '../hooks.js';
+import { useReadOnlyReason } from '../hooks.js';
+import { select } from '../selection.js';
 import { AddDialog } from './add-dialog.js';
 import { DatabasePicker } from './database-picker.js';
 import { KeyDetail } from './key-detail.js';
 import { KeyList, type KeyStates, type Search } from './key-list.js';
-import { formatSelection, parseSelection, type Selection } from './selection.js';
 
 const TYPES: Record<string, string> = {
   '': 'All types',
   ...Object.fromEntries([...KEY_TYPES].map(([type, { title }]) => [type, title])),
 };
 
-function select(selection: Selection): void {
-  location.hash = formatSelection(selection);
+interface KeyBrowserProps {
+  search: Search;
+  selected: Bytes | null;
+  onRenamed: (key: Bytes) => void;
 }
 
 /** The list of one search, and the selected key. */
-function KeyBrowser({ search, selected }: { search: Search; selected: Bytes | null }): VNode {
+function KeyBrowser({ search, selected, onRenamed }: KeyBrowserProps): VNode {
   const { db } = search;
   const [states, setStates] = useState<KeyStates>(new Map());
   return (
@@ -39,6 +41,7 @@ function KeyBrowser({ search, selected }: { search: Search; selected: Bytes | nu
           db={db}
           name={selected}
           onClose={() => select({ db, key: null })}
+          onRenamed={onRenamed}
           onLoad={({ type, ttlMs }) => setStates(new Map(states).set(selected, { type, ttlMs }))}
         />
       )}
@@ -46,31 +49,34 @@ function KeyBrowser({ search, selected }: { search: Search; selected: Bytes | nu
   );
 }
 
-export function KeysScreen(): VNode {
-  useWindowEvent('hashchange');
-  const { db, key: selected } = parseSelection(location.hash);
-  const [filter, setFilter] = useState({ pattern: '', type: '' });
+export function KeysScreen({ db, selected }: { db: number; selected: Bytes | null }): VNode {
+  const patternInput = useRef<HTMLInputElement>(null);
+  const [type, setType] = useState('');
   const [searches, setSearches] = useState(0);
   const [adding, setAdding] = useState(false);
   const readOnlyReason = useReadOnlyReason();
-  const update = (change: Partial<typeof filter>, key: Bytes | null = null): void => {
-    setFilter({ ...filter, ...change });
+  // Every search takes the pattern as it is typed, also one that another type or database has started.
+  const search = useMemo(
+    () => ({ db, type, pattern: parsePattern(patternInput.current?.value ?? '') }),
+    [db, searches],
+  );
+  const searchAgain = (key: Bytes | null): void => {
     setSearches(searches + 1);
     select({ db, key });
   };
   const showAdded = (key: Bytes): void => {
     setAdding(false);
-    update({}, key);
+    searchAgain(key);
   };
   return (
     <>
       <Heading title="Keys">
-        <DatabasePicker db={db} onChange={(db) => select({ db, key: null })} />
+        <DatabasePicker db={db} />
       </Heading>
-      <Form class="row" onSubmit={(field) => update({ pattern: parsePattern(field('pattern')) })}>
+      <Form class="row" onSubmit={() => searchAgain(null)}>
         <input
           class="grow"
-          name="pattern"
+          ref={patternInput}
           type="search"
           aria-label="Pattern"
           placeholder="Pattern: user:*"
@@ -80,14 +86,17 @@ export function KeysScreen(): VNode {
         <Select<string>
           label="Type"
           options={TYPES}
-          value={filter.type}
-          onChange={(type) => update({ type })}
+          value={type}
+          onChange={(chosen) => {
+            setType(chosen);
+            searchAgain(null);
+          }}
         />
         <Button primary>Search</Button>
         {readOnlyReason === null && <Button onClick={() => setAdding(true)}>Add key</Button>}
       </Form>
       {adding && <AddDialog db={db} onClose={() => setAdding(false)} onSaved={showAdded} />}
-      <KeyBrowser key={`${db} ${searches}`} search={{ db, ...filter }} selected={selected} />
+      <KeyBrowser key={`${db} ${searches}`} search={search} selected={selected} onRenamed={searchAgain} />
     </>
   );
 }

@@ -2,7 +2,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { KEY_TYPES, type ListedType } from '../../base/key-types.js';
-import type { Bytes, Excerpt, ValuePage, ValueRow } from '../../http/api/contract.js';
+import type { Bytes, ElementName, Excerpt, ValuePage, ValueRow } from '../../http/api/contract.js';
 import { decodeUtf8, hexDump, printable } from '../bytes.js';
 import { Segmented } from '../components/controls.js';
 import { Empty } from '../components/feedback.js';
@@ -74,12 +74,16 @@ const ELEMENT_NAMES: Readonly<Record<string, (row: ValueRow) => Excerpt>> = {
   zset: ({ values }) => values[0]!,
 };
 
+export type RowAction =
+  | { readonly kind: 'edit' | 'remove'; readonly target: Omit<ElementName, 'db' | 'key'> }
+  | { readonly kind: 'field-ttl'; readonly field: Bytes; readonly ttlMs: number | null };
+
 interface ViewProps {
   page: ValuePage;
   /** Left out while the whole value is shown. */
   pager: ComponentChildren;
   /** Null if the user cannot edit. */
-  onEdit: ((element: Bytes) => void) | null;
+  onAction: ((action: RowAction) => void) | null;
 }
 
 function FormattedJson({ text }: { text: string }): VNode {
@@ -116,20 +120,36 @@ function StringView({ page, pager }: ViewProps): VNode {
   );
 }
 
-function editColumn({ page, onEdit }: ViewProps): Column<ValueRow>[] {
+/** The buttons of a row, by label. */
+function actionsOf(type: string, row: ValueRow, element: Bytes): Record<string, RowAction> {
+  const target = {
+    type,
+    element,
+    ...(type === 'list' || type === 'ReJSON-RL' ? { shown: row.values[0]!.bytes } : {}),
+  };
+  return {
+    Edit: { kind: 'edit', target },
+    ...(type === 'hash' && { TTL: { kind: 'field-ttl', field: element, ttlMs: row.ttlMs ?? null } }),
+    ...(type !== 'ReJSON-RL' && { Remove: { kind: 'remove', target } }),
+  };
+}
+
+function actionColumn({ page, onAction }: ViewProps): Column<ValueRow>[] {
   const nameOf = ELEMENT_NAMES[page.type];
-  if (onEdit === null || nameOf === undefined) return [];
+  if (onAction === null || nameOf === undefined) return [];
   // A row with a truncated name cannot be edited, because that name could be another element's.
-  const cell = (row: ValueRow): VNode => (
-    <button
-      type="button"
-      class="link"
-      disabled={!isWhole(nameOf(row))}
-      onClick={() => onEdit(nameOf(row).bytes)}
-    >
-      Edit
-    </button>
-  );
+  const cell = (row: ValueRow): VNode[] =>
+    Object.entries(actionsOf(page.type, row, nameOf(row).bytes)).map(([label, action]) => (
+      <button
+        key={label}
+        type="button"
+        class="link"
+        disabled={!isWhole(nameOf(row))}
+        onClick={() => onAction(action)}
+      >
+        {label}
+      </button>
+    ));
   return [{ title: '', kind: 'number', cell }];
 }
 
@@ -145,7 +165,7 @@ function RowsView(props: ViewProps): VNode {
       {rows.length === 0 ? (
         <Empty title="No elements on this page" />
       ) : (
-        <Table columns={[...columns, ...editColumn(props)]} rows={rows} />
+        <Table columns={[...columns, ...actionColumn(props)]} rows={rows} />
       )}
       {props.pager}
     </>

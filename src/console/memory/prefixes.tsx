@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { Bytes } from '../../http/api/contract.js';
-import { printable } from '../bytes.js';
+import { printable, startOf } from '../bytes.js';
 import { Button, Select } from '../components/controls.js';
 import { Card } from '../components/layout.js';
 import { type Column, Table } from '../components/table.js';
@@ -26,7 +26,7 @@ export function Prefixes({ keys, memory }: { keys: readonly WeightedKey[]; memor
   const nameOf = (row: Row): VNode => {
     if ('others' in row) return <span class="muted">{plural(row.others, 'other')}</span>;
     if (row.path.length === 0) return <span class="muted">(no prefix)</span>;
-    const name = printable(row.path.join(separator).slice(0, SHOWN_PREFIX_BYTES));
+    const name = printable(startOf(row.path.join(separator), SHOWN_PREFIX_BYTES));
     if (!row.continues) return <bdi>{name}</bdi>;
     return (
       <button type="button" class="name" onClick={() => setTrail([...trail, row.path])}>

@@ -20,6 +20,9 @@ interface SampleOptions {
   readonly clustered: boolean;
 }
 
+/** By database and node, where the last partial scan has ended. The next one goes on there, so it finds other keys. */
+const lastCursors = new Map<string, string>();
+
 /** Measures one page for each call of next(). */
 async function* sampleNode(
   sample: NodeSample,
@@ -29,7 +32,9 @@ async function* sampleNode(
   const partial = sample.keys > quota;
   // A partial SCAN is a fair sample of one hash table, but in a cluster it would see only the first slots.
   const random = clustered && partial;
-  let cursor: string | null = '';
+  const source = `${db} ${sample.node}`;
+  let cursor: string | null = partial && !random ? (lastCursors.get(source) ?? '') : '';
+  let isFromStart = cursor === '';
   // A scan that should be complete still has a limit, because keys can be added meanwhile.
   const limit = partial ? quota : 2 * quota;
   for (let measured = 0; cursor !== null && measured < limit; ) {
@@ -42,8 +47,10 @@ async function* sampleNode(
     });
     for (const key of keys) sample.found.set(`${key.name.length}:${key.name.bytes}`, key);
     measured += keys.length;
-    cursor = next;
-    sample.complete = !random && next === null;
+    sample.complete = !random && next === null && isFromStart;
+    cursor = next ?? (isFromStart ? null : '');
+    isFromStart ||= next === null;
+    if (!random) lastCursors.set(source, next ?? '');
     yield;
   }
 }

@@ -79,7 +79,7 @@ function Report({ sample, onOpen }: { sample: Sample; onOpen: (key: Bytes) => vo
         <Notice tone="info">
           {nodes.every(({ complete }) => complete)
             ? 'Every key was measured. The sizes of large collections are still estimates, from a few of their elements.'
-            : 'These figures are estimates from a sample. It can miss a rare large key, or count one many times over.'}
+            : 'These figures are estimates from a sample. It can miss a rare large key, or count one many times over. Sample again measures other keys, and "kvasir cli --memkeys" all of them.'}
         </Notice>
       </section>
       <Prefixes keys={keys} memory={totals.memory} />
@@ -91,8 +91,7 @@ function Report({ sample, onOpen }: { sample: Sample; onOpen: (key: Bytes) => vo
   );
 }
 
-export function MemoryScreen({ clustered }: { clustered: boolean }): VNode {
-  const [db, setDb] = useState(0);
+export function MemoryScreen({ db, clustered }: { db: number; clustered: boolean }): VNode {
   const [size, setSize] = useState('10000');
   const [opened, setOpened] = useState<Bytes | null>(null);
   const query = useSample(db, Number(size), clustered);
@@ -100,7 +99,7 @@ export function MemoryScreen({ clustered }: { clustered: boolean }): VNode {
   return (
     <>
       <Heading title="Memory">
-        <DatabasePicker db={db} onChange={setDb} />
+        <DatabasePicker db={db} />
         <Select<string> label="Sample size" options={SIZES} value={size} onChange={setSize} />
         {query.data?.running ? (
           <Button onClick={query.stop}>Stop</Button>
@@ -111,7 +110,7 @@ export function MemoryScreen({ clustered }: { clustered: boolean }): VNode {
       <Loaded query={query}>{(sample) => <Report sample={sample} onOpen={setOpened} />}</Loaded>
       {opened !== null && (
         <Dialog bare title="Key" onClose={close}>
-          <KeyDetail db={db} name={opened} onClose={close} />
+          <KeyDetail key={opened} db={db} name={opened} onClose={close} onRenamed={setOpened} />
         </Dialog>
       )}
     </>

@@ -1,7 +1,7 @@
 /** The largest and the hottest keys. */
 import type { VNode } from 'preact';
 import type { Bytes, Excerpt, HotKey } from '../../http/api/contract.js';
-import { printable } from '../bytes.js';
+import { printable, startOf } from '../bytes.js';
 import { Empty } from '../components/feedback.js';
 import { Card } from '../components/layout.js';
 import { type Column, Table } from '../components/table.js';
@@ -39,7 +39,7 @@ function Ranking<Key extends { name: Excerpt }>({
       kind: 'data',
       cell: ({ name }) => (
         <button type="button" class="name" disabled={!isWhole(name)} onClick={() => onOpen(name.bytes)}>
-          <bdi>{printable(name.bytes.slice(0, SHOWN_NAME_BYTES)) || '(empty name)'}</bdi>
+          <bdi>{printable(startOf(name.bytes, SHOWN_NAME_BYTES)) || '(empty name)'}</bdi>
           {name.length > SHOWN_NAME_BYTES && '…'}
         </button>
       ),

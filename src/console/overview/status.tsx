@@ -11,7 +11,11 @@ function snapshotState(info: Fields): VNode | string {
   if (info.rdb_bgsave_in_progress === '1')
     return <Badge tone="info">saving, {formatPercent(Number(info.current_fork_perc))}</Badge>;
   if (info.rdb_last_bgsave_status !== 'ok') return <Badge tone="bad">failed</Badge>;
-  return info.rdb_saves === '0' ? 'none since the start' : formatDateTime(Number(info.rdb_last_save_time));
+  // Until the first snapshot, rdb_last_save_time is the time of the start. CONFIG RESETSTAT clears rdb_saves.
+  const savedAt = Number(info.rdb_last_save_time);
+  const startedAt = Number(info.server_time_usec) / 1e6 - Number(info.uptime_in_seconds);
+  const hasSaved = info.rdb_saves !== '0' || savedAt > startedAt + 1;
+  return `${hasSaved ? '' : 'none after '}${formatDateTime(savedAt)}`;
 }
 
 function aofState(info: Fields): VNode | string {

@@ -7,7 +7,7 @@ import { Empty, Loaded } from '../components/feedback.js';
 import { type Column, Table } from '../components/table.js';
 import { plural } from '../format.js';
 import { useQuery } from '../hooks.js';
-import { ExcerptText, isWhole } from '../keys/excerpt.js';
+import { ExcerptText, isWhole, ValueText } from '../keys/excerpt.js';
 import { Pager } from '../keys/pager.js';
 
 interface Similarity {
@@ -46,7 +46,7 @@ const columnsFor = (onSimilar: (similarity: Similarity) => void): Column<SearchH
               <span class="muted">
                 <ExcerptText {...name} />
               </span>{' '}
-              <ExcerptText {...value} />
+              <ValueText {...value} />
             </div>
           ))}
         {vectors.map((vector) => (

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Bytes, IndexingFailure, SearchIndex } from '../../http/api/contract.js';
+import type { Bytes, SearchIndex } from '../../http/api/contract.js';
 import { call } from '../api.js';
 import { encodeUtf8, printable } from '../bytes.js';
 import { Button, Form, Select } from '../components/controls.js';
@@ -10,6 +10,7 @@ import { type Column, Table } from '../components/table.js';
 import { formatBytes, formatCount, formatPercent } from '../format.js';
 import { useQuery } from '../hooks.js';
 import { DatabasePicker } from '../keys/database-picker.js';
+import { LeftOut } from './left-out.js';
 import { Results } from './results.js';
 
 const POLL_MS = 5000;
@@ -38,28 +39,17 @@ const COLUMNS: Column<SearchIndex>[] = [
     cell: ({ fields }) => fields.map(({ name, type }) => `${printable(name)} ${type}`).join(', '),
   },
   { title: 'Documents', kind: 'number', cell: ({ documents }) => formatCount(documents) },
-  { title: 'Failures', kind: 'number', minor: true, cell: ({ failures }) => formatCount(failures) },
+  { title: 'Failures so far', kind: 'number', minor: true, cell: ({ failures }) => formatCount(failures) },
   { title: 'Memory', kind: 'number', minor: true, cell: ({ memory }) => formatBytes(memory) },
 ];
 
-const FAILURE_COLUMNS: Column<IndexingFailure & { index: Bytes }>[] = [
-  { title: 'Index', kind: 'data', minor: true, cell: ({ index }) => printable(index) },
-  { title: 'Field', kind: 'data', cell: ({ field }) => printable(field) },
-  { title: 'Last key that failed', kind: 'data', cell: ({ key }) => printable(key) },
-  { title: 'Reason', kind: 'data', cell: ({ reason }) => printable(reason) },
-];
-
-export function SearchScreen(): VNode {
-  const [db, setDb] = useState(0);
+export function SearchScreen({ db }: { db: number }): VNode {
   const query = useQuery(() => call('indexes', { db }), [db], POLL_MS);
   const { total = 0, indexes = [] } = query.data ?? {};
-  const failures = indexes.flatMap(({ name, lastFailures }) =>
-    lastFailures.map((one) => ({ ...one, index: name })),
-  );
   return (
     <>
       <Heading title="Search">
-        <DatabasePicker db={db} onChange={setDb} />
+        <DatabasePicker db={db} />
       </Heading>
       <div class="card stack">
         <Loaded query={query}>
@@ -75,14 +65,11 @@ export function SearchScreen(): VNode {
           <p class="muted">Indexes not shown: {formatCount(total - indexes.length)}</p>
         )}
       </div>
-      {failures.length > 0 && (
-        <div class="card stack">
-          <p class="muted">
-            A document with an invalid value is left out of its index until it is corrected.
-          </p>
-          <Table columns={FAILURE_COLUMNS} rows={failures} />
-        </div>
-      )}
+      {indexes
+        .filter(({ failures, progress }) => failures && progress === 1)
+        .map(({ name, failures }) => (
+          <LeftOut key={`${db} ${name}`} db={db} index={name} failures={failures!} />
+        ))}
       {indexes.length > 0 && <QueryForm key={db} db={db} names={indexes.map(({ name }) => name)} />}
     </>
   );

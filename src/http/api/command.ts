@@ -1,4 +1,5 @@
 /** Runs one command that the user has typed, and follows its redirects in a cluster. */
+import { startOf } from '../../base/printable.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { parseNodes } from '../../client/cluster/nodes-text.js';
 import type { Connection, Value } from '../../client/connection.js';
@@ -20,8 +21,8 @@ const MAX_SHOWN_BYTES = 256 * 1024;
 function describeReply(reply: Value, budget: { items: number; bytes: number }): CommandReply {
   if (reply instanceof ReplyError) return { error: reply.message };
   if (typeof reply === 'string') {
-    const bytes = reply.slice(0, budget.bytes);
-    budget.bytes -= bytes.length;
+    const bytes = startOf(reply, budget.bytes);
+    budget.bytes = Math.max(0, budget.bytes - reply.length);
     return { bytes, length: reply.length };
   }
   if (!Array.isArray(reply)) return reply;

@@ -13,8 +13,8 @@ type None = Record<never, never>;
 
 export type CreatableType = 'string' | 'hash' | 'list' | 'set' | 'zset' | 'stream' | 'ReJSON-RL';
 
-/** A key with its first element. */
-export interface NewKey {
+/** An element to add, or the first one of a new key. */
+export interface NewElement {
   readonly db: number;
   readonly key: Bytes;
   readonly type: CreatableType;
@@ -31,14 +31,20 @@ export interface Api {
   commandlog(input: { node: NodeId; log: CommandLog }): LogPage;
   /** `isProtected` is there if `noeviction-databases` names the database on every node that has keys. */
   databases(input: None): { db: number; keys: number; isProtected?: true }[];
+  /** Null if the user may not run CONFIG GET. */
+  'database-count'(input: None): number | null;
   keys(input: { db: number; pattern: Bytes; type: string; cursor: string }): KeyPage;
   value(input: { db: number; key: Bytes; cursor: string }): ValuePage;
   element(input: ElementName): WholeElement;
   /** `value` is in base64, which keeps a binary value within the limit of a body. */
   replace(input: ElementName & { digest: string; value: string }): null;
-  create(input: NewKey): null;
+  add(input: NewElement): null;
+  remove(input: ElementName): null;
+  create(input: NewElement): null;
+  rename(input: { db: number; key: Bytes; to: Bytes }): null;
   delete(input: { db: number; key: Bytes }): null;
-  expire(input: { db: number; key: Bytes; seconds?: number; persist?: boolean }): null;
+  /** With `field`, the TTL of that field of a hash. */
+  expire(input: { db: number; key: Bytes; field?: Bytes; seconds?: number; persist?: boolean }): null;
   /**
    * To confirm a command, pass the `node` of its warning as `confirmedNode`. Any other node refuses the
    * command.
@@ -52,6 +58,13 @@ export interface Api {
   }): CommandResult;
   /** `indexes` lacks those that the user may not read, and those beyond a limit. */
   indexes(input: { db: number }): { total: number; indexes: SearchIndex[] };
+  /** Checks the keys in `known` again, and goes on with the scan unless `cursor` is null. */
+  'left-out'(input: {
+    db: number;
+    index: Bytes;
+    known: readonly Bytes[];
+    cursor: string | null;
+  }): LeftOutPage;
   /** With `similarTo`, the matches that are nearest to the vector of that key in `field`. */
   search(input: {
     db: number;
@@ -78,6 +91,31 @@ export interface Api {
   migrate(input: { moves: readonly SlotMove[] }): null;
   'cancel-migrations'(input: { node: NodeId }): null;
 }
+
+/** The endpoints that change nothing. Every other one is refused unless writes from the console are turned on. */
+export const READING: ReadonlySet<string> = new Set<keyof Api>([
+  'session',
+  'stats',
+  'clients',
+  'commandlog',
+  'databases',
+  'database-count',
+  'keys',
+  'value',
+  'element',
+  'indexes',
+  'left-out',
+  'search',
+  'sample-sources',
+  'sample',
+  'group',
+  'differences',
+  'nodes',
+  'cluster',
+  'slot-load',
+  'plan-move',
+  'plan-rebalance',
+]);
 
 export type InputOf<Name extends keyof Api> = Parameters<Api[Name]>[0];
 export type OutputOf<Name extends keyof Api> = ReturnType<Api[Name]>;
@@ -227,6 +265,8 @@ export interface ElementName {
   readonly type: string;
   /** A field, index or member; null for a whole string or JSON document. */
   readonly element: Bytes | null;
+  /** The excerpt of the element that the user has chosen. An index can come to name another element. */
+  readonly shown?: Bytes;
 }
 
 export interface WholeElement {
@@ -288,18 +328,27 @@ export interface SearchIndex {
   readonly prefixes: Bytes[];
   readonly fields: { readonly name: Bytes; readonly type: string }[];
   readonly documents: number | null;
+  /** How often a document was refused, including those that have been corrected since. */
   readonly failures: number | null;
-  /** The last document that each field has kept out of the index. */
-  readonly lastFailures: IndexingFailure[];
   readonly memory: number;
   /** Below 1 while the index is being built. */
   readonly progress: number;
 }
 
-export interface IndexingFailure {
-  readonly field: Bytes;
-  readonly key: Bytes;
-  readonly reason: Bytes;
+/** A key that an index covers, but has left out because of an invalid value. */
+export interface LeftOutKey {
+  readonly key: Excerpt;
+  /** The field with the invalid value, or without a `reason` all fields that have had one. */
+  readonly fields: Bytes[];
+  /** The server keeps only the last one of each field. */
+  readonly reason: Bytes | null;
+}
+
+export const MAX_LEFT_OUT_KEYS = 20;
+
+export interface LeftOutPage {
+  readonly keys: LeftOutKey[];
+  readonly next: string | null;
 }
 
 export interface VectorPreview {

@@ -1,4 +1,5 @@
-/** For each type, how to read one editable element whole, and the commands that replace it and keep every TTL. */
+/** For each type, how to read one editable element whole, and the commands that replace it and keep every TTL, or remove it. */
+import { randomUUID } from 'node:crypto';
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Argument, Connection, Value } from '../../client/connection.js';
 import { HttpError } from '../errors.js';
@@ -18,6 +19,8 @@ export interface Editor {
   read(address: ElementAddress): Promise<Value>;
   /** The commands of the transaction. Called while the key is watched. */
   replace(address: ElementAddress, value: Bytes): Promise<Argument[][]>;
+  /** As replace(). */
+  readonly remove?: (address: ElementAddress) => Argument[][];
 }
 
 function required(element: Bytes | null): Bytes {
@@ -48,11 +51,20 @@ const hash: Editor = {
       ? [['HSETEX', address.key, 'FXX', 'KEEPTTL', 'FIELDS', 1, field, value]]
       : [['HSET', address.key, field, value]];
   },
+  remove: ({ key, element }) => [['HDEL', key, required(element)]],
 };
 
 const list: Editor = {
   read: ({ node, key, element }) => node.ask(['LINDEX', key, required(element)]),
   replace: async ({ key, element }, value) => [['LSET', key, required(element), value]],
+  // LREM finds an element by its value, which other elements may share.
+  remove({ key, element }) {
+    const unique = `removed:${randomUUID()}`;
+    return [
+      ['LSET', key, required(element), unique],
+      ['LREM', key, 1, unique],
+    ];
+  },
 };
 
 const set: Editor = {
@@ -67,12 +79,14 @@ const set: Editor = {
       ['SREM', key, required(element)],
     ];
   },
+  remove: ({ key, element }) => [['SREM', key, required(element)]],
 };
 
 /** The editable part of a member is its score. */
 const sortedSet: Editor = {
   read: ({ node, key, element }) => node.ask(['ZSCORE', key, required(element)]),
   replace: async ({ key, element }, score) => [['ZADD', key, 'XX', score, required(element)]],
+  remove: ({ key, element }) => [['ZREM', key, required(element)]],
 };
 
 const json: Editor = {

@@ -2,40 +2,19 @@ import { HttpError } from '../errors.js';
 import type { Session } from '../session.js';
 import { clusterStatus, listNodes, slotLoad } from './cluster.js';
 import { runCommand } from './command.js';
-import type { Api } from './contract.js';
+import { type Api, READING } from './contract.js';
 import { listDifferences } from './differences.js';
-import { createKey, deleteKey, readElement, replaceElement, setTtl } from './edits.js';
+import { addElement, readElement, removeElement, replaceElement } from './element-edits.js';
 import { listMembers, switchOver } from './group.js';
 import type { Endpoint, Input } from './input.js';
-import { listDatabases, scanKeys } from './keys.js';
+import { createKey, deleteKey, renameKey, setTtl } from './key-edits.js';
+import { countDatabases, listDatabases, scanKeys } from './keys.js';
+import { findLeftOut } from './left-out.js';
 import { cancelMigrations, migrate, planMove, planRebalance } from './moves.js';
 import { sampleKeys, sampleSources } from './sample.js';
 import { listIndexes, searchIndex } from './search.js';
 import { commandLog, describeSession, listClients, stats } from './server.js';
 import { readValue } from './values.js';
-
-/** The endpoints that change nothing. Every other one is refused unless writes from the console are turned on. */
-const READING: ReadonlySet<string> = new Set<keyof Api>([
-  'session',
-  'stats',
-  'clients',
-  'commandlog',
-  'databases',
-  'keys',
-  'value',
-  'element',
-  'indexes',
-  'search',
-  'sample-sources',
-  'sample',
-  'group',
-  'differences',
-  'nodes',
-  'cluster',
-  'slot-load',
-  'plan-move',
-  'plan-rebalance',
-]);
 
 const ENDPOINTS: { [Name in keyof Api]: Endpoint<Name> } = {
   session: describeSession,
@@ -43,15 +22,20 @@ const ENDPOINTS: { [Name in keyof Api]: Endpoint<Name> } = {
   clients: listClients,
   commandlog: commandLog,
   databases: listDatabases,
+  'database-count': countDatabases,
   keys: scanKeys,
   value: readValue,
   element: readElement,
   replace: replaceElement,
+  add: addElement,
+  remove: removeElement,
   create: createKey,
+  rename: renameKey,
   delete: deleteKey,
   expire: setTtl,
   command: runCommand,
   indexes: listIndexes,
+  'left-out': findLeftOut,
   search: searchIndex,
   'sample-sources': sampleSources,
   sample: sampleKeys,

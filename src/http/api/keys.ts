@@ -1,6 +1,7 @@
 /** Lists databases and keys, in a cluster across all primaries. */
 
 import { infoRows, parseInfo, protectedDatabases } from '../../base/info-text.js';
+import { startOf } from '../../base/printable.js';
 import type { Connection, Value } from '../../client/connection.js';
 import { HttpError } from '../errors.js';
 import { countOf, listOf } from '../replies.js';
@@ -16,7 +17,7 @@ const EXCERPT_BYTES = 16 * 1024;
 
 export function excerpt(value: Value | undefined): Excerpt {
   const bytes = String(value);
-  return { bytes: bytes.slice(0, EXCERPT_BYTES), length: bytes.length };
+  return { bytes: startOf(bytes, EXCERPT_BYTES), length: bytes.length };
 }
 
 export async function openDatabase(session: Session, id: NodeId, db: number): Promise<Connection> {
@@ -54,29 +55,58 @@ export const listDatabases: Endpoint<'databases'> = async (session) => {
     .sort((a, b) => a.db - b.db);
 };
 
-/** The cursor is `node id:SCAN cursor`. */
-export const scanKeys: Endpoint<'keys'> = async (session, input) => {
+export const countDatabases: Endpoint<'database-count'> = async ({ home, clustered }) => {
+  const reply = await home.request(['CONFIG', 'GET', clustered ? 'cluster-databases' : 'databases']);
+  // A cluster without the parameter has one database.
+  return Array.isArray(reply) ? (countOf(reply[1]) ?? 1) : null;
+};
+
+export interface ScanPage {
+  /** Null in a cluster without slots. */
+  readonly node: Connection | null;
+  readonly names: Bytes[];
+  readonly next: string | null;
+}
+
+/** Finds about `wanted` keys on one node. `start` is '' or an earlier `next`, which is `node id:SCAN cursor`. */
+export async function scanPage(
+  session: Session,
+  {
+    db,
+    pattern,
+    type,
+    start,
+    wanted,
+  }: { db: number; pattern: Bytes; type: string; start: string; wanted: number },
+): Promise<ScanPage> {
   const ids = await nodesWithKeys(session);
-  if (ids.length === 0) return { keys: [], next: null };
-  let [id = '', cursor = ''] = (input.bytes('cursor') || `${ids[0]}:0`).split(':');
+  if (ids.length === 0) return { node: null, names: [], next: null };
+  let [id = '', cursor = ''] = (start || `${ids[0]}:0`).split(':');
   if (!ids.includes(id)) throw new HttpError(409, 'The cursor is out of date. Search again.');
-  const type = input.bytes('type');
-  const filters = ['MATCH', input.bytes('pattern') || '*', ...(type === '' ? [] : ['TYPE', type])];
-  const node = await openDatabase(session, id, input.number('db'));
+  const filters = ['MATCH', pattern || '*', ...(type === '' ? [] : ['TYPE', type])];
+  const node = await openDatabase(session, id, db);
   const names = new Set<string>();
-  for (let calls = 1; calls <= MAX_SCAN_CALLS && names.size < PAGE_KEYS; calls++) {
+  for (let calls = 1; calls <= MAX_SCAN_CALLS && names.size < wanted; calls++) {
     const count = Math.min(calls * PAGE_KEYS, MAX_SCAN_COUNT);
     const [next, found] = listOf(await node.ask(['SCAN', cursor, 'COUNT', count, ...filters]));
     for (const name of listOf(found)) names.add(String(name));
     cursor = String(next);
     if (cursor === '0') break;
   }
-  const keys = await allOf([...names].map((name) => summarize(node, name)));
   const nextId = cursor === '0' ? ids[ids.indexOf(id) + 1] : id;
-  return {
-    keys: keys.filter((key) => key.type !== 'none'),
-    next: nextId === undefined ? null : `${nextId}:${cursor}`,
-  };
+  return { node, names: [...names], next: nextId === undefined ? null : `${nextId}:${cursor}` };
+}
+
+export const scanKeys: Endpoint<'keys'> = async (session, input) => {
+  const { node, names, next } = await scanPage(session, {
+    db: input.number('db'),
+    pattern: input.bytes('pattern'),
+    type: input.bytes('type'),
+    start: input.bytes('cursor'),
+    wanted: PAGE_KEYS,
+  });
+  const keys = await allOf(names.map((name) => summarize(node!, name)));
+  return { keys: keys.filter((key) => key.type !== 'none'), next };
 };
 
 async function summarize(node: Connection, name: string): Promise<KeySummary> {

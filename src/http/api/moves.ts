@@ -14,6 +14,7 @@ import { HttpError, toHttpError } from '../errors.js';
 import { allOf, type Session } from '../session.js';
 import type { NodeId, SlotMove } from './contract.js';
 import type { Endpoint } from './input.js';
+import { askWrite } from './writes.js';
 
 /** @throws HttpError unless the primaries agree on one owner for every slot. */
 async function loadPrimaries(session: Session): Promise<Member[]> {
@@ -114,7 +115,7 @@ export const migrate: Endpoint<'migrate'> = async (session, input) => {
   const started: string[] = [];
   for (const [{ name, connection }, args] of argsBySource) {
     try {
-      await connection.ask(['CLUSTER', 'MIGRATESLOTS', ...args]);
+      await askWrite(connection, ['CLUSTER', 'MIGRATESLOTS', ...args]);
       started.push(name);
     } catch (error) {
       const { status, message } = toHttpError(error);
@@ -127,6 +128,6 @@ export const migrate: Endpoint<'migrate'> = async (session, input) => {
 
 export const cancelMigrations: Endpoint<'cancel-migrations'> = async (session, input) => {
   const source = await session.connect(input.bytes('node'));
-  await source.ask(['CLUSTER', 'CANCELSLOTMIGRATIONS']);
+  await askWrite(source, ['CLUSTER', 'CANCELSLOTMIGRATIONS']);
   return null;
 };

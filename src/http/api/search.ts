@@ -3,7 +3,7 @@ import type { Connection, Value } from '../../client/connection.js';
 import { HttpError } from '../errors.js';
 import { countOf, listOf, pairsOf, recordOf } from '../replies.js';
 import { allOf } from '../session.js';
-import type { IndexingFailure, SearchHit, SearchIndex } from './contract.js';
+import type { SearchHit, SearchIndex } from './contract.js';
 import type { Endpoint } from './input.js';
 import { excerpt, openDatabase } from './keys.js';
 import { type ComponentType, decodeVector, encodeVector } from './vector-components.js';
@@ -15,7 +15,7 @@ const SIMILAR_HITS = 100;
 const PREVIEW_COMPONENTS = 8;
 const DISTANCE = '__console_distance';
 /** Below the time that a node has to answer, so that no query outlives its request. */
-const QUERY_TIMEOUT_MS = 4000;
+export const QUERY_TIMEOUT_MS = 4000;
 
 export const listIndexes: Endpoint<'indexes'> = async (session, input) => {
   const node = await openDatabase(session, await session.dataNode(), input.number('db'));
@@ -40,23 +40,9 @@ function describe(name: string, reply: Value): SearchIndex | null {
       .map(({ attribute, type }) => ({ name: String(attribute), type: String(type) })),
     documents: countOf(info.num_docs),
     failures: countOf(info.hash_indexing_failures),
-    lastFailures: listOf(info['field statistics']).flatMap(lastFailureOf),
     memory: Number(info.total_index_memory_sz_mb) * 2 ** 20,
     progress: Number(info.percent_indexed),
   };
-}
-
-function lastFailureOf(statistics: Value): IndexingFailure[] {
-  const { attribute, 'Index Errors': list } = recordOf(statistics);
-  const errors = recordOf(list);
-  if (!countOf(errors['indexing failures'])) return [];
-  return [
-    {
-      field: String(attribute),
-      key: String(errors['last indexing error key']),
-      reason: String(errors['last indexing error']),
-    },
-  ];
 }
 
 interface VectorField {

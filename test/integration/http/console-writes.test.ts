@@ -45,6 +45,9 @@ async function serve(serverPort: number, ...flags: string[]) {
 
 const WRITES = {
   create: { db: 0, key: 'key', type: 'string', value: '' },
+  add: { db: 0, key: 'key', type: 'list', value: '' },
+  remove: { db: 0, key: 'key', type: 'hash', element: '' },
+  rename: { db: 0, key: 'key', to: 'other' },
   delete: { db: 0, key: 'key' },
   expire: { db: 0, key: 'key', seconds: 100 },
   replace: { db: 0, key: 'key', type: 'string', digest: '', value: '' },

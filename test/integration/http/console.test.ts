@@ -2,19 +2,18 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { createCluster, createGroup } from 'kvasir';
-import { chromium } from 'playwright-core';
+import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { hasBrowser, launchBrowser, openConsole } from '../../support/browser.js';
 import { ClusterLoad, ioredisClient } from '../../support/cluster-clients.js';
-import { findOnPath, startHttpServer } from '../../support/http.js';
+import { startHttpServer } from '../../support/http.js';
 import { freePort } from '../../support/kvasir.js';
 import { fill, startTiered } from '../../support/tier.js';
-import { WAIT_MS } from '../../support/timeouts.js';
 
-const executablePath = process.env.CHROMIUM ?? findOnPath('chromium');
 const MARKUP = '<img src=x onerror=alert(1)>';
 
-describe.skipIf(!executablePath)('console', () => {
-  let browser: Awaited<ReturnType<typeof chromium.launch>>;
+describe.skipIf(!hasBrowser)('console', () => {
+  let browser: Browser;
   let cluster: Awaited<ReturnType<typeof createCluster>>;
   let httpPort: number;
 
@@ -22,7 +21,7 @@ describe.skipIf(!executablePath)('console', () => {
     httpPort = await freePort();
     const user = ['admin on >secret ~* +@all', 'reader on >secret ~* +@all -@write -@admin'];
     [browser, cluster] = await Promise.all([
-      chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] }),
+      launchBrowser(),
       createCluster({
         'http-port': httpPort,
         'http-console-writes': 'authenticated',
@@ -33,43 +32,7 @@ describe.skipIf(!executablePath)('console', () => {
   });
   afterAll(() => Promise.all([browser?.close(), cluster?.close()]));
 
-  /** Opens a tab that must end without script errors, dialogs, policy violations or requests for other resources. */
-  async function open(port: number) {
-    const page = await browser.newPage();
-    page.setDefaultTimeout(WAIT_MS);
-    const url = `http://127.0.0.1:${port}/`;
-    const faults: unknown[] = [];
-    page
-      .on('pageerror', (error) => faults.push(error))
-      .on('dialog', (dialog) => faults.push(dialog.message()));
-    page.on('console', (message) => /Content Security/.test(message.text()) && faults.push(message.text()));
-    page.on(
-      'request',
-      (request) => request.url().replace(/(api\/|#).*/, '') === url || faults.push(request.url()),
-    );
-    onTestFinished(async () => {
-      await page.close();
-      expect(faults).toEqual([]);
-    });
-    await page.goto(url);
-    const click = (name: string | RegExp) => page.getByRole('button', { name, exact: true }).click();
-    const go = (name: string) => page.getByRole('link', { name }).click();
-    const see = (text: string | RegExp, region?: string) =>
-      (region ? page.getByRole('region', { name: region }) : page).getByText(text).first().waitFor();
-    const signIn = async (user: string, password = 'secret') => {
-      await page.getByLabel('User').fill(user);
-      await page.getByLabel('Password').fill(password);
-      await click('Sign in');
-    };
-    const move = async (slots: string) => {
-      await click('Move slots');
-      await page.getByLabel('Slots', { exact: true }).fill(slots);
-      await page.getByLabel('Target').selectOption({ label: `127.0.0.1:${cluster.nodes[0].port}` });
-      await click('Preview');
-      await click(/^Move \d/);
-    };
-    return { page, click, go, see, signIn, move };
-  }
+  const open = (port: number) => openConsole(browser, port);
 
   test('the overview shows a tier', async () => {
     const port = await freePort();
@@ -185,16 +148,16 @@ describe.skipIf(!executablePath)('console', () => {
       MARKUP,
       '\\xff\\x00A',
       expect.stringMatching(/^1h/),
-      'Edit',
+      'EditTTLRemove',
     ]);
     expect(await page.locator('main img').count()).toBe(0);
 
     await go('Cluster');
     await cluster.servers[1].call('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 1);
-    await move('6000-6999');
+    await move('6000-6999', cluster.nodes[0].port);
     await click('Cancel');
     await see('cancelled', 'Recent migrations');
-    await move('12000-16383');
+    await move('12000-16383', cluster.nodes[0].port);
     await see('success', 'Recent migrations');
     await see(/^0-546\d, 12000-16383$/, 'Shards');
     await go('Overview');
@@ -211,7 +174,7 @@ describe.skipIf(!executablePath)('console', () => {
     await go('Clients');
     await see('Not permitted');
     await go('Cluster');
-    await move('9000');
+    await move('9000', cluster.nodes[0].port);
     await see(/^NOPERM User reader/);
     expect(String(await cluster.servers[1].call('CLUSTER', 'GETSLOTMIGRATIONS'))).not.toContain('9000-9000');
   });

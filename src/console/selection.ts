@@ -1,6 +1,6 @@
-/** The selected database and key as the fragment of a URL: `#keys?db=2&key=user:1`. */
-import type { Bytes } from '../../http/api/contract.js';
-import { hex } from '../bytes.js';
+/** The screen, the database of all screens and the selected key as the fragment of a URL: `#keys?db=2&key=user:1`. */
+import type { Bytes } from '../http/api/contract.js';
+import { hex } from './bytes.js';
 
 export interface Selection {
   readonly db: number;
@@ -8,9 +8,14 @@ export interface Selection {
 }
 
 /** Escapes single bytes, because URLSearchParams would damage a key that is not UTF-8. */
-export function formatSelection({ db, key }: Selection): string {
+export function formatSelection(screen: string, { db, key }: Selection): string {
   const escaped = key?.replace(/[^\w:.~/-]/g, (byte) => `%${hex(byte)}`);
-  return `#keys?db=${db}${escaped === undefined ? '' : `&key=${escaped}`}`;
+  return `#${screen}?db=${db}${escaped === undefined ? '' : `&key=${escaped}`}`;
+}
+
+/** Changes the selection, and stays on the screen. */
+export function select(selection: Selection): void {
+  location.hash = formatSelection(location.hash.slice(1).split('?')[0]!, selection);
 }
 
 /** An invalid database selects nothing, because the key of that name in database 0 is another key. */
