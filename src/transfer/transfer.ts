@@ -26,7 +26,7 @@ import { copyRule } from './write/rules.js';
 import { Writer } from './write/writer.js';
 
 /** How far the target has been changed. */
-type Phase = 'checked' | 'libraries-written' | 'writing' | 'verified';
+type Phase = 'checked' | 'libraries-written' | 'flushing' | 'writing' | 'verified';
 
 export interface RunOptions {
   /** Interrupts the transfer. While changes are followed, it ends the transfer normally. */
@@ -49,7 +49,6 @@ export interface Outcome {
 
 export class Transfer {
   #phase: Phase = 'checked';
-  #isFlushed = false;
   #deletions: Deletions | null = null;
   #replication: Replication | null = null;
   #evictionGuards: (EvictionGuard | null)[] = [];
@@ -110,7 +109,7 @@ export class Transfer {
         .filter(Boolean)
         .join('\n');
     const advice = advise({
-      isFlushed: this.#isFlushed,
+      isFlushed: phase !== 'flushing',
       isVerified,
       targetWasEmpty: this.facts.targetWasEmpty,
     });
@@ -186,9 +185,11 @@ export class Transfer {
     await source.server?.each((shard) => shard.ask(['PING']));
     if (stop.aborted) interrupt();
     if (deletes(policy) && !policy.expectsClients) await announceImport(source.server, target);
+    if (policy.flush) {
+      this.#phase = 'flushing';
+      await this.#deletions!.flush();
+    }
     this.#phase = 'writing';
-    if (policy.flush) await this.#deletions!.flush();
-    this.#isFlushed = true;
     await writer.libraries.retryRefused();
     if (!policy.allowsEviction) this.#evictionGuards = await target.each((shard) => EvictionGuard.of(shard));
   }

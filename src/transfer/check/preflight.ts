@@ -158,7 +158,10 @@ async function findMissing(
 ): Promise<string[]> {
   const obstacles: string[] = [];
   for (const library of policy.onUnsupported === 'fail-last' ? [] : libraries) {
-    if ((await lacksEngine(target, library)) && !(await target.holdsLibrary(library)))
+    if (
+      (await lacksEngine(target, library)) &&
+      !(policy.expectsClients && (await target.holdsLibrary(library)))
+    )
       obstacles.push(
         `The target has no engine for function library '${libraryName(library)}'. ${policy.engineRemedy ?? 'Delete it on the source.'}`,
       );
