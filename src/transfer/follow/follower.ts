@@ -13,6 +13,8 @@ import type { PsyncLink } from './psync-link.js';
 import type { Replayer } from './replayer.js';
 import type { SourceGuard } from './source-guard.js';
 
+/** Each batch of changes waits for the target's replies, so it must hold what the source writes during a round trip. */
+const BATCH_BYTES = 256 << 10;
 const ACK_INTERVAL_MS = 100;
 const RECONNECT_DELAYS_MS = [0, 500, 1500, 3000];
 
@@ -123,7 +125,7 @@ export class Follower {
     const commands: Buffer[][] = [];
     const parser = new ReplyReader((args) => commands.push(args as Buffer[]));
     const { input } = this.link;
-    for (let bytes = await input.read(); bytes !== null; bytes = await input.read()) {
+    for (let bytes = await input.read(BATCH_BYTES); bytes !== null; bytes = await input.read(BATCH_BYTES)) {
       parser.push(bytes);
       for (const args of commands.splice(0)) {
         const end = this.#sent + encodedLength(args);

@@ -13,8 +13,7 @@ import { strerror } from '../../base/errno.js';
 import { ToolError } from '../../client/errors.js';
 import type { ByteInput } from '../../persistence/rdb-records.js';
 
-/** The reader waits for the target after each chunk, so a chunk must hold what the source writes during a round trip. */
-const CHUNK_BYTES = 256 << 10;
+const CHUNK_BYTES = 64 << 10;
 const MAX_MEMORY_BYTES = 1 << 20;
 
 export class Spool implements ByteInput {
@@ -33,13 +32,14 @@ export class Spool implements ByteInput {
     socket.on('close', () => this.#wake());
   }
 
-  async read(): Promise<Buffer | null> {
+  /** Returns what has arrived, up to about `wanted` bytes. */
+  async read(wanted = CHUNK_BYTES): Promise<Buffer | null> {
     for (;;) {
       // File reads are synchronous, so let sockets and timers run between them.
       if (this.#fileSize > 0) await setImmediate();
       if (this.#failure !== null) throw this.#failure;
-      if (this.#chunks.length > 0) return this.#readMemory();
-      if (this.#fileSize > 0) return this.#readFile(this.#fd!);
+      if (this.#chunks.length > 0) return this.#readMemory(wanted);
+      if (this.#fileSize > 0) return this.#readFile(this.#fd!, wanted);
       if (this.socket.destroyed) return null;
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
@@ -63,9 +63,9 @@ export class Spool implements ByteInput {
     this.#fd = null;
   }
 
-  #readMemory(): Buffer {
+  #readMemory(wanted: number): Buffer {
     let [count, bytes] = [0, 0];
-    while (count < this.#chunks.length && bytes < CHUNK_BYTES) bytes += this.#chunks[count++]!.length;
+    while (count < this.#chunks.length && bytes < wanted) bytes += this.#chunks[count++]!.length;
     this.#memoryBytes -= bytes;
     return count === 1 ? this.#chunks.shift()! : Buffer.concat(this.#chunks.splice(0, count));
   }
@@ -98,9 +98,9 @@ export class Spool implements ByteInput {
     }
   }
 
-  #readFile(fd: number): Buffer {
-    const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
-    const length = readSync(fd, chunk, 0, CHUNK_BYTES, this.#readAt);
+  #readFile(fd: number, wanted: number): Buffer {
+    const chunk = Buffer.allocUnsafe(wanted);
+    const length = readSync(fd, chunk, 0, wanted, this.#readAt);
     this.#readAt += length;
     if (this.#readAt === this.#fileSize) {
       ftruncateSync(fd);
