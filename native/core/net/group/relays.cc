@@ -4,6 +4,7 @@
 #include <array>
 #include <unordered_set>
 #include <utility>
+#include <vector>
 
 #include "base/system/clock.h"
 
@@ -89,11 +90,12 @@ void Relays::drop() {
 }
 
 void Relays::remove_if(const std::function<bool(Entry&)>& is_removed) {
-  std::unordered_set<const Relay*> removed;
+  std::vector<const Relay*> removed;
   for (auto& [relay, entry] : relays_) {
-    if (is_removed(entry)) removed.insert(relay);
+    if (is_removed(entry)) removed.push_back(relay);
   }
-  std::erase_if(ready_, [&](const Relay* relay) { return removed.contains(relay); });
+  const std::unordered_set<const Relay*> lookup(removed.begin(), removed.end());
+  std::erase_if(ready_, [&](const Relay* relay) { return lookup.contains(relay); });
   for (const Relay* const relay : removed) {
     on_end_(*relays_.at(relay).relay);
     relays_.erase(relay);
