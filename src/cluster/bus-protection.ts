@@ -18,13 +18,32 @@ export const BUS_PROTECTION_PARAMETERS: readonly string[] = [
 const FOR_VALKEY =
   'Nodes of Valkey prove no password: for them, set cluster-bus-password nopass on every Kvasir node.';
 
+export interface BusProtectionDependencies extends Pick<NodeDependencies, 'config' | 'log' | 'passwordsOf'> {
+  /** Whether the user may run PSYNC. */
+  readonly mayReplicate: (user: string) => boolean;
+}
+
 export class BusProtection implements BusAccessRules {
-  constructor(private readonly deps: Pick<NodeDependencies, 'config' | 'log' | 'passwordsOf'>) {}
+  constructor(private readonly deps: BusProtectionDependencies) {}
 
   /** With TLS, the certificates admit the nodes. */
   keys(): BusKeys {
-    const { config, passwordsOf } = this.deps;
-    return config.bool('tls-cluster') ? configuredKeys(config) : busKeys(config, passwordsOf);
+    const { config } = this.deps;
+    return config.bool('tls-cluster')
+      ? configuredKeys(config)
+      : busKeys(config, (user) => this.#acceptedHashes(user));
+  }
+
+  /**
+   * Often only a cluster's replicas have `primaryuser`, so the default user counts too, if it could replicate. A user
+   * who needs no password but cannot replicate does not open the bus to other hosts.
+   */
+  #acceptedHashes(user: string): readonly string[] | null {
+    const { config, mayReplicate, passwordsOf } = this.deps;
+    const isOpen = (name: string) =>
+      passwordsOf(name) === null && (mayReplicate(name) || config.bool('protected-mode'));
+    const users = user !== 'default' && mayReplicate('default') ? [user, 'default'] : [user];
+    return users.some(isOpen) ? null : users.flatMap((name) => passwordsOf(name) ?? []);
   }
 
   isProtected(): boolean {
@@ -48,7 +67,7 @@ export class BusProtection implements BusAccessRules {
     const { keys, allowsNone } = this.keys();
     if (keys.length === 0 && !allowsNone)
       return (
-        'This node has no password to prove on the cluster bus, because ACL rules give it only hashes. ' +
+        'This node has no password to prove on the cluster bus, because its users have only ACL rules. ' +
         'Set cluster-bus-password on every node, or give primaryauth or requirepass the password with which replicas log in.'
       );
     const members = saved?.nodes.filter(({ id }) => id !== saved.myself) ?? [];

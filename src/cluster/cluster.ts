@@ -19,7 +19,11 @@ import { type Hosted, type NodeDependencies, serverHost } from '../node/server-h
 import { busPortOf, HIGHEST_PORT } from '../node/settings.js';
 import type { ShardNode } from '../node/shard-node.js';
 import type { ShardHost } from '../shard/host.js';
-import { BUS_PROTECTION_PARAMETERS, BusProtection } from './bus-protection.js';
+import {
+  BUS_PROTECTION_PARAMETERS,
+  BusProtection,
+  type BusProtectionDependencies,
+} from './bus-protection.js';
 import { ControlPlane, type PlaneHost, type TopologyWorld } from './control-plane.js';
 import { dataPlane } from './data-plane.js';
 import type { Level, PrimaryAddress } from './gossip/world.js';
@@ -53,7 +57,9 @@ export class ClusterFatal extends ServerError {
   }
 }
 
-export interface ClusterDependencies extends NodeDependencies {
+export interface ClusterDependencies
+  extends NodeDependencies,
+    Pick<BusProtectionDependencies, 'mayReplicate'> {
   /** The port that clients of this server connect to; 0: none. */
   port: () => number;
   /** Stops the server because nodes.conf cannot be written, before other nodes rely on the unsaved state. */

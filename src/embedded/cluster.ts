@@ -1,5 +1,6 @@
 /** createCluster(): a throwaway cluster of embedded servers, for tests. */
 
+import { randomUUID } from 'node:crypto';
 import { monotonicMs } from '../base/clock.js';
 import { parseInfo } from '../base/info-text.js';
 import { type CommandReply, ReplyError } from '../base/reply-reader.js';
@@ -114,9 +115,11 @@ export async function createCluster(options: ClusterOptions = {}): Promise<Embed
   const count = shards * (1 + replicas);
   if (count > MAX_NODES)
     throw invalidArgument(`createCluster() starts at most ${MAX_NODES} nodes, not ${count}.`);
+  // ACL rules alone give a node no password to prove on the bus.
+  const busPassword = (shared.user ?? shared.aclfile) === undefined ? undefined : randomUUID();
   const servers = Array.from(
     { length: count },
-    (_, i) => new EmbeddedServer(nodeOptions(i === 0 ? shared : { ...shared, 'http-port': 0 })),
+    (_, i) => new EmbeddedServer(nodeOptions(i === 0 ? shared : { ...shared, 'http-port': 0 }, busPassword)),
   );
   try {
     await Promise.all(servers.map((server, i) => startNode(server, i, shards)));
@@ -129,7 +132,7 @@ export async function createCluster(options: ClusterOptions = {}): Promise<Embed
   }
 }
 
-function nodeOptions(shared: ServerOptions): ServerOptions {
+function nodeOptions(shared: ServerOptions, busPassword: string | undefined): ServerOptions {
   const given = Object.entries(shared).filter(([, value]) => value !== undefined);
   for (const [name] of given) {
     if (!RESERVED_OPTIONS.includes(name.toLowerCase())) continue;
@@ -143,6 +146,7 @@ function nodeOptions(shared: ServerOptions): ServerOptions {
     loglevel: shared.logfile === undefined ? 'nothing' : undefined,
     'repl-diskless-sync-delay': 0,
     primaryauth: shared.requirepass,
+    'cluster-bus-password': busPassword,
     ...Object.fromEntries(given),
   };
 }

@@ -130,7 +130,8 @@ export function findRivalSnapshot(config: Config): RivalSnapshot | null {
   const { aofState: recorded, created } = openAddon().readRdbOrigin(path);
   // A copy has a new modification time, and `created` is rounded down to a second.
   const savedMs = Math.min(lastWriteMs([path]), created === 0 ? Infinity : (created + 1) * 1000);
-  if (recorded !== '' || savedMs < lastWriteMs(aof.paths)) return null;
+  // A key may expire just after the final save, within the same tick of the file system's clock.
+  if (recorded !== '' || savedMs <= lastWriteMs(aof.paths)) return null;
   const found = openAddon().checkRdb(path, false);
   if (found?.verdict !== 'sound' || found.keys + found.functions === 0) return null;
   return {

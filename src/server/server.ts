@@ -588,6 +588,7 @@ export class Server implements ServerContext {
       replication,
       users: this.users,
       passwordsOf: (name) => this.acl.passwordsOf(name),
+      mayReplicate: (name) => this.acl.allows(name, 'psync'),
       port: () => this.port,
       tls: () => this.tls.peer,
       fatal: () => this.#fail('ERR_KVASIR_FATAL', 'The cluster configuration file cannot be written.'),

@@ -37,9 +37,9 @@ test('requirepass holds with an ACL file that has no default user, and an overri
   expect(await anonymous()).toEqual({ message: expect.stringMatching(/^NOAUTH/) });
   expect(server.log).not.toContain('requirepass has no effect');
 
-  writeFileSync(users, 'user default on nopass ~* +@all\n');
+  writeFileSync(users, 'user default on >another ~* +@all\n');
   expect(await admin.send('ACL', 'LOAD')).toBe('OK');
-  await server.logged(/requirepass has no effect.*Clients need no password/);
+  await server.logged(/requirepass has no effect/);
 });
 
 test('CONFIG REWRITE and ACL SAVE keep mode and owner, but hide secrets from others', async () => {

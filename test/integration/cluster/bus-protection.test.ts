@@ -69,6 +69,16 @@ test('with cluster-bus-password nopass, a node without a password joins', async 
   expect(await clusterInfoField(members[0], 'cluster_bus_password_mismatch')).toBe('');
 });
 
+test('nodes meet by requirepass if only some have the login of a replica', async () => {
+  const options = [...PASSWORD, '--user', 'repl', 'on', '>other', '+psync'];
+  const members = await Promise.all([
+    start(...options),
+    start(...options, '--primaryuser', 'repl', '--primaryauth', 'other'),
+  ]);
+  await meet(...members);
+  await waitUntilAllKnown(members);
+});
+
 test('a password that is set node by node closes no link, and nodes.conf records it', async () => {
   const members = await pair();
   const [first, second] = members;
@@ -104,6 +114,7 @@ test('a node refuses to start if it would be cut off, and each remedy works', as
     [alone, PASSWORD, starts],
     [alone, ['--user', 'default', 'on', '>secret'], /no password to prove.*cluster-bus-password/],
     [alone, ['--user', 'default', 'on', '>secret', '--primaryauth', 'secret'], starts],
+    [alone, ['--protected-mode', 'no', '--user', 'default', 'on', 'nopass', '+ping'], /no password to prove/],
     [open, PASSWORD, /ran without one/],
     [open, [...PASSWORD, '--cluster-bus-password', 'secret nopass'], starts],
     [open, [...PASSWORD, '--cluster-bus-password', ''], starts],

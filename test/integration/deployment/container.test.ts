@@ -274,9 +274,10 @@ test('a volume with only an RDB file is loaded, and refused if it also has an em
   await writer.kill(STOPSIGNAL);
   // Redis 6 leaves an empty AOF when it is started with appendonly on a volume that has only an RDB file.
   writeFileSync(join(volume, 'appendonly.aof'), '');
-  const server = run();
-  await expect.poll(() => server.stdout + server.stderr).toMatch(/Ready to accept|FATAL/);
-  expect(server.stderr).toContain('Remove appendonly.aof.');
+  expect(await run().exited).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('move appendonly.aof away'),
+  });
   rmSync(join(volume, 'appendonly.aof'));
   await start();
   expect(await cli('get', 'a')).toBe('1');
@@ -341,14 +342,11 @@ test('a file that is copied in after a start without writes is refused, and the 
   await cli('set', 'a', '1');
   await writer.kill(STOPSIGNAL);
   const expectRefusal = async (remedy: string) => {
-    const server = run();
-    await expect.poll(() => server.stdout + server.stderr).toMatch(/Ready to accept|FATAL/);
-    expect(server.stdout).not.toContain('Ready to accept');
-    expect(await server.exited).toMatchObject({ code: 1, stderr: expect.stringContaining(remedy) });
+    expect(await run().exited).toMatchObject({ code: 1, stdout: expect.stringContaining(remedy) });
   };
-  await expectRefusal('Remove appendonlydir.');
+  await expectRefusal('To start from dump.rdb, move appendonlydir/');
   renameSync(join(volume, 'dump.rdb'), join(volume, 'appendonly.aof'));
-  await expectRefusal('Remove appendonlydir.');
+  await expectRefusal('To start from appendonly.aof, move appendonlydir/');
   rmSync(join(volume, 'appendonlydir'), { recursive: true });
   const loaded = await start();
   expect(await cli('get', 'a')).toBe('1');

@@ -79,7 +79,7 @@ describe('options', () => {
     const a = await start({ dir, include: 'more.conf' });
     await start({ dir, dbfilename: 'b.rdb', logfile: 'b.log', loglevel: 'notice', 'log-format': 'json' });
     expect(a.url).toBe(`unix://${dir}/s.sock`);
-    expect(readdirSync(dir).sort()).toEqual(['a.log', 'b.log', 'more.conf', 's.sock']);
+    expect(readdirSync(dir).sort()).toEqual(['a.log', 'appendonlydir', 'b.log', 'more.conf', 's.sock']);
     expect(readFileSync(join(dir, 'a.log'), 'utf8')).toMatch(/\* Ready to accept connections unix\n$/);
     expect(readFileSync(join(dir, 'b.log'), 'utf8')).toContain('"message":"Ready to accept connections tcp"');
   });
@@ -157,7 +157,7 @@ describe('files', () => {
     await Promise.all(
       servers.flatMap((server, i) => [server.call('MSET', 'k', names[i]!, 'l', 1), server.call('BGSAVE')]),
     );
-    await expect.poll(() => readdirSync(dir).sort()).toEqual(names);
+    await expect.poll(() => readdirSync(dir).sort()).toEqual(['a.rdb', 'appendonlydir', 'b.rdb']);
     for (const dbfilename of names)
       expect(await (await start({ dir, dbfilename, save: '' })).call('GET', 'k')).toBe(dbfilename);
   });

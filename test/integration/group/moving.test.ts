@@ -186,7 +186,7 @@ test('an RDB file beside an empty AOF stops a new node, and counts once the AOF 
   await node.kill();
   await seed(node, 'backup');
   await expect(node.start(groupOptions([node], '--appendonly', 'yes'))).rejects.toThrow(NO_START);
-  expect(node.log).toMatch(/append-only file is empty, but dump.rdb has data/);
+  expect(node.log).toMatch(/dump.rdb would be lost.*move appendonlydir/);
   rmSync(join(node.directory, 'appendonlydir'), { recursive: true });
   await node.start();
   await settled([node]);

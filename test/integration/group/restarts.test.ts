@@ -92,7 +92,7 @@ test.each([
     await node.send('SET', 'a', 1);
     await node.kill('SIGTERM');
     await expect(node.start()).rejects.toThrow(NO_START);
-    expect(node.log).toContain(`Start with appendonly ${atStop}`);
+    expect(node.log).toContain(atStop === 'yes' ? 'Start with appendonly yes' : 'dump.rdb would be lost');
     await node.start([...node.options, '--appendonly', atStop]);
     await expect.poll(() => node.send('GET', 'a')).toBe('1');
   },

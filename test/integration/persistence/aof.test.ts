@@ -121,14 +121,14 @@ describe('a first AOF beside an RDB file', () => {
     );
   });
 
-  test('that is empty and hides a later RDB file is reported', async () => {
+  test('that is empty and hides a later RDB file stops the start', async () => {
     const directory = await saved();
     const path = join(directory, 'dump.rdb');
     const rdb = readFileSync(path);
     rmSync(path);
     await (await start(directory)).kill();
     writeFileSync(path, rdb);
-    expect((await start(directory)).log).toMatch(/has no keys, so the data in .*dump.rdb is not loaded/);
+    await expect(start(directory)).rejects.toThrow(/dump.rdb would be lost.*never had any data/);
   });
 
   test('survives a crash before each of its files', async () => {

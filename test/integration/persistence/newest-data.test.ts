@@ -19,7 +19,7 @@ const [ON, OFF, IMPLIED] = [{ appendonly: true }, { appendonly: false }, {}];
 
 /** Returns the value of `order` at the start. */
 async function run(dir: string, options: object, commands: string[] = [], { save = true } = {}) {
-  const server = createServer({ dir, loglevel: 'nothing', ...options });
+  const server = createServer({ dir, loglevel: 'nothing', 'enable-debug-command': 'yes', ...options });
   await server.listen();
   try {
     const found = await server.call('GET', 'order');
@@ -106,6 +106,7 @@ describe.each([
 
 describe('a newer snapshot without a record', () => {
   const WRITES = [
+    'DEBUG SET-ACTIVE-EXPIRE 0',
     'SET order old',
     'SET soon 1 PX 1000000',
     'HSET h f 1',
