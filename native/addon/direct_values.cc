@@ -29,6 +29,13 @@ int64_t number_in(Slice digits) {
   return static_cast<int64_t>(negative ? 0 - n : n);
 }
 
+Napi::Error string_too_long(napi_env env) {
+  Napi::Error error =
+      Napi::Error::New(env, "The reply is too long for a JavaScript string. Ask for it as a Buffer.");
+  error.Set("code", "ERR_STRING_TOO_LONG");
+  return error;
+}
+
 // Finds the end of the first reply, in linear time however the bytes arrive.
 class ReplyEnd {
  public:
@@ -214,10 +221,7 @@ napi_value ReplyConverter::string(Slice bytes) {
     }
   }
   if (napi_create_string_utf8(env_, bytes.data, bytes.size, &value) == napi_ok) return value;
-  const Napi::Error error =
-      Napi::Error::New(env_, "The reply is too long for a JavaScript string. Ask for it as a Buffer.");
-  error.Set("code", "ERR_STRING_TOO_LONG");
-  throw error;
+  throw string_too_long(env_);
 }
 
 // napi_create_buffer_copy() would not use Node's pool of small buffers.
