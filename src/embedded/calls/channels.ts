@@ -4,7 +4,6 @@ import { useRealTicks } from '../../base/real-ticks.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { type NativeServer, openAddon } from '../../native/addon.js';
 import type { PipeEnd, ReplyFactories, Word } from '../../native/direct.js';
-import { toBuffer } from './requests.js';
 
 export const REPLY_FACTORIES: ReplyFactories = {
   array: (...items) => items,
@@ -13,9 +12,10 @@ export const REPLY_FACTORIES: ReplyFactories = {
   error: (text) => new ReplyError(text),
 };
 
-const READ_BYTES = 256 * 1024;
-/** Requests are joined into one write up to this length. */
-const MAX_JOINED_TEXT = 1 << 20;
+/** Of the buffers that a socket's reads and writes reuse. */
+const BUFFER_BYTES = 256 * 1024;
+const MOST_BYTES_PER_UNIT = 3;
+const NO_BUFFER = Buffer.alloc(0);
 
 export interface Channel extends PipeEnd {
   close(): void;
@@ -41,7 +41,8 @@ export class SocketChannel implements Channel {
   #socket: Socket | undefined;
   #isOpen = true;
   /** The requests of the running synchronous code, or all requests until the socket exists. */
-  #unsent: Word[] = [];
+  #unsent = NO_BUFFER;
+  #unsentBytes = 0;
 
   constructor(descriptor: Promise<number>, onNews: () => void) {
     const onClose = (): void => {
@@ -54,7 +55,7 @@ export class SocketChannel implements Channel {
     };
     descriptor.then(
       (fd) => {
-        const options = { fd, onread: { buffer: Buffer.allocUnsafe(READ_BYTES), callback: onRead } };
+        const options = { fd, onread: { buffer: Buffer.allocUnsafe(BUFFER_BYTES), callback: onRead } };
         this.#socket = useRealTicks(new Socket(options as SocketConstructorOpts)).unref();
         // 'close' follows an error.
         this.#socket.on('error', () => {}).on('close', onClose);
@@ -74,12 +75,16 @@ export class SocketChannel implements Channel {
 
   write(requests: Word): boolean {
     if (!this.#isOpen) return false;
-    const unsent = this.#unsent;
-    const last = unsent.at(-1);
-    if (last === undefined) void Promise.resolve().then(this.#flush);
-    if (typeof last === 'string' && typeof requests === 'string' && last.length < MAX_JOINED_TEXT)
-      unsent[unsent.length - 1] = last + requests;
-    else unsent.push(requests);
+    const at = this.#unsentBytes;
+    if (at === 0) void Promise.resolve().then(this.#flush);
+    if (at + MOST_BYTES_PER_UNIT * requests.length > this.#unsent.length)
+      this.#reserve(Buffer.byteLength(requests));
+    if (typeof requests === 'string') {
+      this.#unsentBytes += this.#unsent.write(requests, at);
+    } else {
+      this.#unsent.set(requests, at);
+      this.#unsentBytes += requests.length;
+    }
     return true;
   }
 
@@ -88,10 +93,20 @@ export class SocketChannel implements Channel {
     this.#socket?.destroy();
   }
 
+  #reserve(bytes: number): void {
+    const used = this.#unsentBytes;
+    if (used + bytes <= this.#unsent.length) return;
+    const larger = Buffer.allocUnsafe(2 * used + bytes + BUFFER_BYTES);
+    this.#unsent.copy(larger, 0, 0, used);
+    this.#unsent = larger;
+  }
+
   readonly #flush = (): void => {
-    const [socket, unsent] = [this.#socket, this.#unsent];
-    if (socket === undefined || unsent.length === 0) return;
-    this.#unsent = [];
-    socket.write(unsent.length === 1 ? unsent[0]! : Buffer.concat(unsent.map(toBuffer)));
+    const socket = this.#socket;
+    if (socket === undefined || this.#unsentBytes === 0) return;
+    socket.write(this.#unsent.subarray(0, this.#unsentBytes));
+    this.#unsentBytes = 0;
+    // The socket keeps the buffer if it could not write everything at once.
+    if (socket.writableLength > 0 || this.#unsent.length > 4 * BUFFER_BYTES) this.#unsent = NO_BUFFER;
   };
 }

@@ -5,7 +5,7 @@ import { sleep } from '../../base/timers.js';
 import type { Word } from '../../native/direct.js';
 import { connectionReset } from '../errors.js';
 import type { Channel } from './channels.js';
-import { encodeCommand } from './requests.js';
+import { encodeCommand, type Request } from './requests.js';
 
 const DRAIN_POLL_MS = 5;
 const DRAIN_IDLE_POLLS = 50;
@@ -48,7 +48,7 @@ export class LocalClient {
     const connect = (): void => {
       if (this.#closed) return;
       this.#channel = host.connect(this.#settle);
-      for (const request of this.#early.splice(0)) this.#channel.write(request);
+      for (const piece of this.#early.splice(0)) this.#channel.write(piece);
     };
     if (host.started === undefined) connect();
     else host.started.then(connect).catch((error: Error) => this.#end(error));
@@ -63,9 +63,11 @@ export class LocalClient {
     return !this.#closed;
   }
 
-  send(request: Word, asBuffers: boolean, resolve: Waiter['resolve'], reject: Waiter['reject']): void {
-    if (this.#channel === undefined) this.#early.push(request);
-    else this.#channel.write(request);
+  send(request: Request, asBuffers: boolean, resolve: Waiter['resolve'], reject: Waiter['reject']): void {
+    for (const piece of request) {
+      if (this.#channel !== undefined) this.#channel.write(piece);
+      else this.#early.push(typeof piece === 'string' ? piece : Buffer.from(piece));
+    }
     const waiter: Waiter = { resolve, reject, asBuffers, next: undefined };
     if (this.#last === undefined) {
       this.#first = waiter;
@@ -85,7 +87,7 @@ export class LocalClient {
   }
 
   /** Sends MULTI, the requests and EXEC together. */
-  transact(requests: readonly Word[]): Promise<CommandReply<Buffer>[]> {
+  transact(requests: readonly Request[]): Promise<CommandReply<Buffer>[]> {
     if (this.#isInTransaction) {
       throw new ServerError(
         'ERR_KVASIR_TRANSACTION',

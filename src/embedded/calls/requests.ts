@@ -1,6 +1,5 @@
 /** Checks the commands that an application passes to a server object, and encodes them in RESP. */
 import { isUint8Array } from 'node:util/types';
-import { encodeRequest } from '../../base/request.js';
 import type { Word } from '../../native/direct.js';
 import { invalidArgument } from '../options.js';
 
@@ -34,8 +33,11 @@ const MAX_NAME_LENGTH = 32;
 /** A cache of names that NOTABLE does not match. */
 const ordinaryNames = new Set<Word>();
 
-/** Longer requests are not built as one string, because V8 limits the length of those. */
-const MAX_TEXT_REQUEST = 1 << 20;
+/** Joining texts copies them, so a piece of a request is joined only up to this length. */
+const MAX_JOINED_TEXT = 4096;
+
+/** The pieces of a request in RESP. They refer to the caller's Buffers, so they must be copied before it goes on. */
+export type Request = readonly Word[];
 
 /** @throws TypeError unless the value can be an argument. `position` counts from 1. */
 export function toWord(value: unknown, position: number, method: Method): Word {
@@ -83,20 +85,26 @@ function checkUncached(name: Word, firstArgument: Word | undefined, method: Meth
   return lower;
 }
 
-/** The result does not refer to the caller's Buffers. */
-export function encodeCommand(name: Word, args: readonly Word[]): Word {
+export function encodeCommand(name: Word, args: readonly Word[]): Request {
+  const pieces: Word[] = [];
   let text = `*${args.length + 1}\r\n`;
   for (let i = -1; i < args.length; i++) {
     const word = i < 0 ? name : args[i]!;
-    if (typeof word !== 'string' || text.length + word.length > MAX_TEXT_REQUEST)
-      return encodeRequest([name, ...args].map(toBuffer));
-    text += `$${Buffer.byteLength(word)}\r\n${word}\r\n`;
+    text += `$${Buffer.byteLength(word)}\r\n`;
+    if (typeof word === 'string' && text.length + word.length <= MAX_JOINED_TEXT) {
+      text += `${word}\r\n`;
+    } else {
+      pieces.push(text, word);
+      text = '\r\n';
+    }
   }
-  return text;
+  if (pieces.length === 0) return [text];
+  pieces.push(text);
+  return pieces;
 }
 
 /** Returns a request for each command. */
-export function encodeTransaction(commands: unknown): Word[] {
+export function encodeTransaction(commands: unknown): Request[] {
   const isCommand = (command: unknown) => Array.isArray(command) && command.length > 0;
   if (!Array.isArray(commands) || ![...commands].every(isCommand))
     throw invalidArgument("multi() takes an array of commands, such as [['INCR', 'n'], ['GET', 'k']].");
@@ -106,10 +114,4 @@ export function encodeTransaction(commands: unknown): Word[] {
     checkCommand(name, args[0], 'multi');
     return encodeCommand(name, args);
   });
-}
-
-export function toBuffer(word: Word): Buffer {
-  return typeof word === 'string'
-    ? Buffer.from(word)
-    : Buffer.from(word.buffer, word.byteOffset, word.length);
 }

@@ -78,12 +78,13 @@ describe.each([
     await expect(call('hello', 3)).rejects.toThrow(`${method}() cannot run HELLO 3`);
     await call('CONFIG', 'SET', 'proto-max-bulk-len', '1mb');
     await expect(call('SET', 'k', texts[4]!)).rejects.toThrow(/invalid bulk length|closed the connection/);
-    expect(await call('EXISTS', 'k')).toBe(0);
+    // A worker's socket may close only after the next call has been sent.
+    await expect.poll(() => call('EXISTS', 'k')).toBe(0);
   });
 });
 
 describe('call()', () => {
-  test('sees what a client of the same program has sent before, and copies its arguments', async () => {
+  test('sees what a client of the same program has sent before', async () => {
     const server = await startEmbedded();
     const client = await connectTo(server);
     for (const i of range(50)) {
@@ -91,11 +92,26 @@ describe('call()', () => {
       expect(await server.call('GET', 'k')).toBe(`${i}`);
       await set;
     }
-    const bytes = Buffer.from('before');
-    const echo = server.call('ECHO', bytes);
-    bytes.fill(0);
-    expect(await echo).toBe('before');
   });
+
+  test.each([false, true])(
+    'copies its arguments, also before the server has started (worker: %s)',
+    async (worker) => {
+      const server = createServer({ worker, dir: temporaryDir() });
+      onTestFinished(() => server.close({ save: false }));
+      void server.listen();
+      const bytes = Buffer.alloc(100_000);
+      for (let round = 0; round < 2; round++) {
+        const echoes = [];
+        for (const i of range(30)) {
+          echoes.push(server.callBuffer<Buffer>('ECHO', bytes.fill(i)));
+          await null;
+        }
+        for (const [i, echo] of (await Promise.all(echoes)).entries())
+          expect(echo.equals(bytes.fill(i))).toBe(true);
+      }
+    },
+  );
 
   test('is neither refused by maxclients nor closed by timeout', async () => {
     const server = await startEmbedded({ maxclients: 1, timeout: 1 });
