@@ -53,6 +53,13 @@ class RequestEnd {
 
 }  // namespace
 
+// An error is thrown only after the request has ended. The work at its end may call JavaScript, which a
+// pending exception would prevent.
+struct ServerObject::Answer {
+  napi_value value;
+  bool is_error;
+};
+
 // The state of a function from make_caller().
 struct ServerObject::Caller {
   ServerObject& server;
@@ -62,12 +69,8 @@ struct ServerObject::Caller {
   ByteQueue bytes;
   std::vector<Slice> words;
 
-  napi_value fail(napi_env env, napi_value error) {
-    check_status(env, napi_throw(env, error));
-    return nullptr;
-  }
-  napi_value refuse(napi_env env, const char* reason) {
-    return fail(env, refusal.Call({latin1(env, Slice(reason))}));
+  Answer refuse(napi_env env, const char* reason) const {
+    return {refusal.Call({latin1(env, Slice(reason))}), true};
   }
 
   // The request is valid until the next one.
@@ -88,14 +91,14 @@ struct ServerObject::Caller {
     return request;
   }
 
-  napi_value convert(napi_env env, const Output& reply) {
+  Answer convert(napi_env env, const Output& reply) {
     std::array<iovec, kFewPieces> few;
     std::vector<iovec> many(reply.ranges() > kFewPieces ? reply.ranges() : 0);
     iovec* const pieces = many.empty() ? few.data() : many.data();
     const auto count = static_cast<size_t>(reply.peek(pieces, static_cast<int>(reply.ranges())));
     if (count == 0) return refuse(env, "closed");
     const napi_value value = converter.convert({pieces, count}, bulk);
-    return *static_cast<const char*>(pieces->iov_base) == '-' ? fail(env, value) : value;
+    return {value, *static_cast<const char*>(pieces->iov_base) == '-'};
   }
 };
 
@@ -174,13 +177,16 @@ napi_value ServerObject::call_synchronously(napi_env env, napi_callback_info inf
   std::vector<napi_value> many(argc > kFewWords ? argc : 0);
   if (!many.empty()) check_status(env, napi_get_cb_info(env, info, &argc, many.data(), nullptr, nullptr));
   auto& caller = *static_cast<Caller*>(data);
-  return caller.server.run_synchronously(caller, {many.empty() ? few : many.data(), argc});
+  const Answer answer = caller.server.run_synchronously(caller, {many.empty() ? few : many.data(), argc});
+  if (!answer.is_error) return answer.value;
+  check_status(env, napi_throw(env, answer.value));
+  return nullptr;
 } catch (const Napi::Error& error) {
   error.ThrowAsJavaScriptException();
   return nullptr;
 }
 
-napi_value ServerObject::run_synchronously(Caller& caller, std::span<const napi_value> args) {
+ServerObject::Answer ServerObject::run_synchronously(Caller& caller, std::span<const napi_value> args) {
   const napi_env env = Env();
   const ServerAtWork at_work;
   if (at_work.is_nested()) return caller.refuse(env, "nested");
@@ -194,9 +200,9 @@ napi_value ServerObject::run_synchronously(Caller& caller, std::span<const napi_
     const bool is_too_long = longest > static_cast<size_t>(settings.proto_max_bulk_len);
     if (is_too_long || request.wire_bytes > static_cast<uint64_t>(settings.client_query_buffer_limit)) {
       caller.bytes = {};
-      return caller.fail(
-          env, caller.converter.error(is_too_long ? parse_error_reply(ParseError::kBulkLength, 0)
-                                                  : "ERR the request exceeds client-query-buffer-limit"));
+      return {caller.converter.error(is_too_long ? parse_error_reply(ParseError::kBulkLength, 0)
+                                                 : "ERR the request exceeds client-query-buffer-limit"),
+              true};
     }
   }
   const AccountScope account(*account_);

@@ -59,13 +59,14 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   Napi::Value stop(const Napi::CallbackInfo& info);
 
   // Defined in server_direct.cc.
+  struct Answer;
   struct Caller;
   DirectClients& direct();
   Napi::Value open_pipe(const Napi::CallbackInfo& info);
   Napi::Value make_caller(const Napi::CallbackInfo& info);
   Napi::Value close_direct_clients(const Napi::CallbackInfo& info);
   static napi_value call_synchronously(napi_env env, napi_callback_info info);
-  napi_value run_synchronously(Caller& caller, std::span<const napi_value> args);
+  Answer run_synchronously(Caller& caller, std::span<const napi_value> args);
   void report_pipe_news();
 
   // Defined in server_script.cc.

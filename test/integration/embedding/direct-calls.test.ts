@@ -228,6 +228,15 @@ describe('callSync()', () => {
     expect(infoNumber(server.callSync('INFO', 'memory'), 'used_memory')).toBeLessThan(24 << 20);
   });
 
+  test('a save ends in a loop of failing commands, which all throw', async () => {
+    const server = await startEmbedded({ dir: temporaryDir(), appendonly: false });
+    server.callSync('SET', 'k', 'v');
+    server.callSync('BGSAVE');
+    for (const until = performance.now() + 300; performance.now() < until; )
+      expect(() => server.callSync('LPOP', 'k')).toThrow(ReplyError);
+    await expect.poll(() => server.callSync('INFO', 'persistence')).toContain('rdb_bgsave_in_progress:0');
+  });
+
   test("finishes another client's long command that holds its key", async () => {
     const server = await startEmbedded({ 'command-slice-threshold': 10 });
     server.callSync('RPUSH', 'list', ...range(50_000));

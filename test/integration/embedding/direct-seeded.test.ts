@@ -87,6 +87,7 @@ async function runBy(way: string, commands: ReturnType<typeof drawCommands>) {
     const reply = await send(words, i % 3 > 0).catch((error) => error);
     replies.push(isStable ? `${words[0]}: ${show(reply)}` : '');
   }
+  await server.call('SELECT', 0);
   await server.call('SET', 'end of the test', 1);
   const events: string[] = [];
   while (!events.at(-1)?.includes('end of the test'))
