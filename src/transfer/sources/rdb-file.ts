@@ -89,8 +89,11 @@ export class RdbFile implements Source {
       ['save', 'dir', 'dbfilename'].map((one) => shard.setting(one)),
     );
     if (!save || !dir || !name) return false;
-    // Another link, such as a copy made with `ln`, keeps the file.
-    return this.#isAt(toUtf8(join(dir, name))) && (await this.#files[0]!.handle.stat()).nlink === 1;
+    const own = toUtf8(join(dir, name));
+    if (!this.#isAt(own)) return false;
+    // The source may be another link to the file, such as a copy made with `ln`, which the server leaves alone.
+    const { nlink } = await this.#files[0]!.handle.stat();
+    return nlink === 1 || ifAccessible(() => realpathSync(this.path) === realpathSync(own)) === true;
   }
 
   /** A server replaces its file by a rename, so a hard link keeps the data as a copy does. */

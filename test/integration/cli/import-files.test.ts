@@ -1,5 +1,5 @@
 /** `kvasir import` of an RDB file that belongs to a server, and into primaries that have no slots yet. */
-import { copyFileSync, readFileSync, renameSync } from 'node:fs';
+import { copyFileSync, linkSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { run, runImport, startRelay, startServer } from '../../support/moving.js';
@@ -23,6 +23,15 @@ test("--flush does not empty the target's own file before it is read", async () 
   await run(client, 'ACL SETUSER default -config');
   await runImport(0, '--flush', file, address);
   expect(await client.send('KEYS', '*')).toEqual(['saved']);
+});
+
+test("a second link to the target's own file can be imported with --flush, and that file still cannot", async () => {
+  const { address, file } = await startSaved('--save', '3600 1');
+  const [saved, link] = [readFileSync(file), join(temporaryDirectory(), 'link.rdb')];
+  linkSync(file, link);
+  expect(await runImport(1, '--flush', '--no-undo', file, address)).toContain("is the target's own file");
+  await runImport(0, '--flush', '--no-undo', link, address);
+  expect(readFileSync(link)).toEqual(saved);
 });
 
 test('a restore reads the files that it has checked, even if a new backup replaces them', async () => {
