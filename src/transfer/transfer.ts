@@ -6,6 +6,7 @@
 import { once } from 'node:events';
 import { counted } from '../client/cluster/node-state.js';
 import { RefusalError, ToolError } from '../client/errors.js';
+import type { DataRecord } from '../native/import.js';
 import { type CopyPlan, preflight } from './check/preflight.js';
 import { firstFailure, type Replication } from './follow/replication.js';
 import { deletes, type Policy } from './policy.js';
@@ -218,22 +219,32 @@ export class Transfer {
   }
 
   async #copyOnce(writer: Writer, advance: (keys: number) => void): Promise<void> {
-    const { source, target, policy, plan, report } = this;
+    const { source, report } = this;
     const rules: CompactionRule[][] = [];
     for await (const records of source.records()) {
-      // The keys that the target would evict may be its clients'.
-      for (const { kind, key, data } of plan.mayNotFit && policy.expectsClients ? records : [])
-        if (kind === 'key')
-          await this.#evictionGuards[target.shards.indexOf(target.shardOf(key))]?.reserve(
-            payloadMemory(key, data),
-          );
-      advance(await writer.write(records));
+      for (let left = records; left.length > 0; ) {
+        const count = await this.#reserve(left);
+        advance(await writer.write(left.slice(0, count)));
+        await this.#requireNoEvictions();
+        left = left.slice(count);
+      }
       if (source.server !== null && records.some(isSeries))
         rules.push(await readRules(source.server, records));
-      await this.#requireNoEvictions();
     }
     const warnings = new Findings((line) => report.warning(line));
     for (const batch of rules) await Promise.all(batch.map((rule) => copyRule(rule, writer, warnings)));
+  }
+
+  /** How many of the first records the target takes without evicting a key that is in no copy. At least one. @throws MemoryError */
+  async #reserve(records: readonly DataRecord[]): Promise<number> {
+    const { target, policy } = this;
+    const hasUnsavedKeys = policy.expectsClients || !(this.facts.targetWasEmpty || deletes(policy));
+    if (!this.plan.mayNotFit || !hasUnsavedKeys) return records.length;
+    for (const [i, { kind, key, data }] of records.entries()) {
+      const guard = kind === 'key' && this.#evictionGuards[target.shards.indexOf(target.shardOf(key))];
+      if (guard && !(await guard.reserve(payloadMemory(key, data)))) return i;
+    }
+    return records.length;
   }
 
   /** Returns false if keys differ for a reason that the policy expects. */

@@ -82,7 +82,7 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     expect(output.match(/\S+(?= has .* left below)/g)).toEqual([addressOf(members[1]!.server)]);
   });
 
-  test('an import fails if the target evicts keys of its own', async () => {
+  test('an import stops before the target evicts keys of its own', async () => {
     const [source, target] = await Promise.all([
       startServer('Kvasir'),
       startServer('Valkey', '--maxmemory-policy', 'volatile-random'),
@@ -93,7 +93,8 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       ...Array.from({ length: 80 }, (_, i) => [`SETRANGE own${i} 100000 x`, `EXPIRE own${i} 9000`]).flat(),
     );
     await leaveRoom(target.client, 7 * MB);
-    expect(await runImport(1, source.address, target.address)).toMatch(/may not fit.*has evicted/s);
+    expect(await runImport(1, source.address, target.address)).toMatch(/may not fit.*may have to evict/s);
+    expect(await target.client.send('KEYS', 'own*')).toHaveLength(80);
   });
 
   test('the check names the kinds of value that the target cannot hold', async () => {

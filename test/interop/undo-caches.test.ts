@@ -34,3 +34,21 @@ test.skipIf(findValkeyServer() === undefined).each(['server', 'file'])(
     expect([code, await infoField(target.client, 'evicted_keys', 'stats')], output).toEqual([0, '0']);
   },
 );
+
+test.skipIf(findValkeyServer() === undefined).each(['server', 'file'])(
+  'import from a %s, which saves no copy, stops before a cache evicts its own keys',
+  async (kind) => {
+    const [source, target] = await Promise.all([startServer('Valkey'), startServer('Valkey')]);
+    // These values compress well, so one batch holds megabytes of them.
+    await run(source.client, 'DEBUG POPULATE 4000 new 1000', 'SAVE');
+    const [, dir] = await source.client.send('CONFIG', 'GET', 'dir');
+    await run(target.client, 'DEBUG POPULATE 2000 own 1000');
+    await limit(target.client, 3_000_000);
+    const args = ['import', kind === 'file' ? `${dir}/dump.rdb` : source.address, target.address];
+    const { code, output } = await startTool(args).ended;
+    expect([code, await infoField(target.client, 'evicted_keys', 'stats')], output).toEqual([1, '0']);
+    await run(target.client, /CONFIG SET .*/.exec(output)[0]);
+    expect((await startTool([...args, '--replace', '--no-follow']).ended).code).toBe(0);
+    expect(await target.client.send('DBSIZE')).toBe(6000);
+  },
+);

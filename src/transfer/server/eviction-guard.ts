@@ -8,6 +8,9 @@ import { openAddon } from '../../native/addon.js';
 import type { PayloadMemory } from '../../native/import.js';
 import type { MemorySpace } from '../../native/room.js';
 
+/** For what a target allocates besides values: the connection's buffers, and the statistics of a command's first call. */
+const SPARE_BYTES = 128 << 10;
+
 /** The memory that Kvasir needs for a DUMP payload. */
 export const payloadMemory = (key: string, payload: Buffer): PayloadMemory =>
   openAddon().payloadMemory(payload, key) ?? { bytes: payload.length, tierable: 0 };
@@ -51,13 +54,18 @@ export class EvictionGuard {
     return evicts === 'none' ? null : new EvictionGuard(target, await evictedKeys(target));
   }
 
-  /** @throws MemoryError if the target may have to evict keys for this value */
-  async reserve(value: PayloadMemory): Promise<void> {
+  /**
+   * False if the value may not fit beside those reserved since the last check(). Write those, call check(), and ask again.
+   * @throws MemoryError if the target may have to evict keys for this value alone
+   */
+  async reserve(value: PayloadMemory): Promise<boolean> {
     const { target } = this;
-    if (this.#free === null || spaceAfter(this.#free, value).memory < 0)
-      this.#free = (await readRoom(target))?.free ?? { memory: Infinity, tier: 0 };
-    this.#free = spaceAfter(this.#free, value);
-    if (this.#free.memory < 0) throw new MemoryError(target.name, 'may have to evict keys to take more');
+    const isFirst = this.#free === null;
+    const free = this.#free ?? (await readRoom(target))?.free ?? { memory: Infinity, tier: 0 };
+    this.#free = spaceAfter(free, value);
+    if (this.#free.memory >= SPARE_BYTES) return true;
+    if (isFirst) throw new MemoryError(target.name, 'may have to evict keys to take more');
+    return false;
   }
 
   /** @throws MemoryError if the target has evicted keys */
