@@ -1,5 +1,6 @@
 /** Finds what would not carry over, without writing anything. */
 
+import { randomUUID } from 'node:crypto';
 import type { Fields } from '../../base/info-text.js';
 import { formatAddress } from '../../client/address.js';
 import { addressOf, parseGroup } from '../../client/cluster/group.js';
@@ -13,7 +14,7 @@ import { describeKey, hasExpired, NO_DEADLINE } from '../server/key-state.js';
 import { libraryName } from '../server/library.js';
 import { sourceReplication } from '../server/scan.js';
 import { isSeries, readRules, ruleObstacle, UNCHECKED_RULES } from '../server/series.js';
-import { text } from '../server/shard.js';
+import { type Shard, text } from '../server/shard.js';
 import type { Source } from '../source.js';
 import { beyondDatabaseZero, missingDatabase, UNFINISHED_MIGRATION } from '../write/writer.js';
 import { Capacity, MemoryForecast } from './capacity.js';
@@ -187,10 +188,7 @@ async function checkServers(
     await side?.requireAgreement();
     await side?.requireServing();
   }
-  // A hosted service may report no replication ID.
-  const sources = await source?.each(
-    async (shard) => (await sourceReplication(shard)).master_replid ?? shard.name,
-  );
+  const sources = await source?.each(async (shard) => (await sourceReplication(shard)).master_replid);
   if (target === null) return;
   if (target.version < OLDEST_TARGET)
     throw new ToolError(`The target must be Kvasir, Valkey, or Redis ${OLDEST_TARGET} or later.`);
@@ -198,13 +196,26 @@ async function checkServers(
     const info = await shard.info('replication');
     if (info.role !== 'master')
       throw new NodeError(shard.name, `the target is a replica. ${primaryOf(target, info)}`);
-    if (sources?.includes(info.master_replid ?? shard.name))
+    const id = info.master_replid;
+    // A hosted service may report no replication ID.
+    const lacksId = id === undefined || sources?.includes(undefined);
+    if ((id && sources?.includes(id)) || (source && lacksId && (await isShardOf(source, shard))))
       throw new NodeError(shard.name, 'the target is the source, or its primary');
     if ((await shard.setting('import-mode')) === 'yes')
       report.warning(
         `${shard.name} is in import-mode, so its keys do not expire. Unless another import is running, run CONFIG SET import-mode no there.`,
       );
   });
+}
+
+/** Whether the source has the shard's address, or lists the connection to it. */
+async function isShardOf(source: Deployment, shard: Shard): Promise<boolean> {
+  if (source.shards.some(({ name }) => name === shard.name)) return true;
+  const name = `kvasir-target-${randomUUID()}`;
+  await shard.request(['CLIENT', 'SETNAME', name]);
+  return (await source.each((one) => one.request(['CLIENT', 'LIST']))).some((list) =>
+    text(list).includes(name),
+  );
 }
 
 /** A sentence that names the primary of a replica with this INFO replication. */

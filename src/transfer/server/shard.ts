@@ -149,8 +149,13 @@ export class Shard {
   }
 
   async hasDatabase(db: number): Promise<boolean> {
+    return (await this.#selectRefusal(db)) === null;
+  }
+
+  /** The connection stays in its database. */
+  async #selectRefusal(db: number): Promise<ReplyError | null> {
     const [reply] = await Promise.all([this.request(['SELECT', db]), this.request(['SELECT', this.#db])]);
-    return !(reply instanceof ReplyError);
+    return reply instanceof ReplyError ? reply : null;
   }
 
   /** The databases that have keys. A hosted service may leave them out of INFO. @throws NodeError */
@@ -167,13 +172,16 @@ export class Shard {
 
   async #probeDatabases(): Promise<DatabaseSize[]> {
     const sizes: DatabaseSize[] = [];
-    for (let db = 0; db === 0 || (await this.hasDatabase(db)); db++) {
+    for (let db = 0; ; db++) {
+      const refusal = db === 0 ? null : await this.#selectRefusal(db);
+      // A database that the user may not select can still have keys.
+      if (refusal?.code === 'NOPERM') throw this.refusal('SELECT', refusal);
+      if (refusal !== null) return sizes;
       const keys = await this.ask(['DBSIZE'], db);
       if (typeof keys !== 'number' || db === MAX_PROBED_DATABASES)
         throw new NodeError(this.name, 'its keys cannot be counted, either by INFO keyspace or by DBSIZE');
       if (keys > 0) sizes.push({ db, keys, expiring: null });
     }
-    return sizes;
   }
 
   /**

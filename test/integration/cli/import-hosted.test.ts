@@ -32,12 +32,24 @@ test('a service without INFO keyspace is counted by DBSIZE, as a source and as a
   expect(await run(service.client, 'GET near', 'SELECT 3', 'GET far')).toEqual(['1', 'OK', '1']);
 });
 
-test('a service whose keys cannot be counted is not taken for empty', async () => {
-  const [service, other] = await Promise.all([startService('-dbsize'), startServer('Kvasir')]);
+test.each(['DBSIZE', 'SELECT'])('a service that forbids %s is not taken for empty', async (command) => {
+  const [service, other] = await Promise.all([startService(`-${command}`), startServer('Kvasir')]);
   await run(other.client, 'SET own 1');
-  expect(await runImport(1, '--flush', service.address, other.address)).toContain('DBSIZE');
-  expect(await runImport(1, '--flush', other.address, service.address)).toContain('DBSIZE');
+  expect(await runImport(1, '--flush', service.address, other.address)).toContain(`${command} failed`);
+  expect(await runImport(1, '--flush', other.address, service.address)).toContain(`${command} failed`);
   expect([await other.client.send('DBSIZE'), await service.client.send('EXISTS', 'near')]).toEqual([1, 1]);
+});
+
+test('a service without a replication ID is not flushed as its own target under another address', async () => {
+  const [{ client, port }, other] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  await run(client, 'SET k 1', 'ACL SETUSER default -sync -psync');
+  const hide = (reply: string) => reply.replaceAll('master_replid', 'master_xxxxxx');
+  const [first, second, third] = await Promise.all(
+    [port, port, other.port].map((to) => startRelay(to, hide)),
+  );
+  expect(await runImport(1, '--flush', first!, second!)).toContain('the target is the source');
+  expect(await client.send('GET', 'k')).toBe('1');
+  expect(await runImport(0, '--flush', first!, third!)).toContain('Copied 1 key');
 });
 
 const padded = (rdb: Buffer) => Buffer.concat([rdb, Buffer.alloc(100_000)]);
