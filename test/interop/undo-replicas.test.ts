@@ -92,6 +92,10 @@ test('two replicas at one listed address both count', async () => {
 
 test("a cluster's hung replica does not count", async () => {
   const [primary, replica] = (await createCluster(1, 1)) as [Member, Member];
-  const hang = async () => process.kill(replica.server.pid, 'SIGSTOP');
+  const hang = () => {
+    process.kill(replica.server.pid, 'SIGSTOP');
+    // Without a write, the replica may have acknowledged the whole log.
+    return run(primary.client, 'SET k v');
+  };
   expect(await findLag(primary.server.port, hang)).toContain('Not every');
 });
