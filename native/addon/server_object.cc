@@ -99,6 +99,7 @@ ServerObject::ServerObject(const Napi::CallbackInfo& info)
       std::make_unique<EpollPoller>(loop, options.Get("ownsThread").ToBoolean().Value(), [this] { turn(); });
   reactor_ = std::make_unique<Reactor>(engine_.get(), poller_.get());
   reactor_->secure(&kept_.tls);
+  if (options.Get("embedded").ToBoolean().Value()) reactor_->force_aof_writes();
   engine_->load.sample_memory();
   kept_.startup_memory = engine_->load.note_used();
   set_crash_subject(&engine_->core);

@@ -41,6 +41,8 @@ export interface NativeOptions {
   clustered: boolean;
   /** No application shares the thread: see native/addon/epoll_poller.h. */
   ownsThread: boolean;
+  /** An application may end the process at any time, without a shutdown. */
+  embedded?: boolean;
 }
 
 export interface NativeCallbacks {

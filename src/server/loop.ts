@@ -48,6 +48,8 @@ export interface LoopOptions {
   clustered: boolean;
   /** See ServerHost.ownsThread. */
   ownsThread: boolean;
+  /** The opposite of ServerHost.ownsProcess. */
+  embedded?: boolean;
   commands: CommandTable;
   log: Log;
   /** Returns the server that handlers see. Called per upcall, so that the loop can be constructed before the server. */
@@ -88,7 +90,12 @@ export class Loop {
     this.#isRoutineQuery = options.commands.all.map(({ fullName }) => ROUTINE_QUERIES.test(fullName));
     const { NativeServer } = openAddon();
     this.native = new NativeServer(
-      { databases: options.databases, clustered: options.clustered, ownsThread: options.ownsThread },
+      {
+        databases: options.databases,
+        clustered: options.clustered,
+        ownsThread: options.ownsThread,
+        embedded: options.embedded ?? false,
+      },
       {
         upcall: (commandId, clientId, resp, db, local, mayBlock, tls, ipv6, argc, joined) =>
           this.#upcall(

@@ -475,6 +475,7 @@ export class Server implements ServerContext {
       databases: config.int(clustered ? 'cluster-databases' : 'databases'),
       clustered,
       ownsThread: this.#host.ownsThread,
+      embedded: !this.#host.ownsProcess,
       commands,
       log,
       context: () => this,

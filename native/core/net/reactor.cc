@@ -221,7 +221,8 @@ bool Reactor::commit() {
 bool Reactor::persist() {
   Core& core = engine_->core;
   const uint64_t before = mono_us();
-  const bool safe = engine_->propagator.persist();
+  const bool safe =
+      forces_aof_writes_ ? engine_->aof.flush(core.mono_us / 1000, true) : engine_->propagator.persist();
   core.counters.eventloop_persist_us += mono_us() - before;
   if (safe) return true;
   drop_connections();

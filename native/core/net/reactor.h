@@ -35,6 +35,9 @@ class Reactor final : private ConnectionHandler {
     migrate_links_.secure(transports);
   }
 
+  // For a process that may end without a shutdown: an AOF write no longer waits for a running fsync.
+  void force_aof_writes() { forces_aof_writes_ = true; }
+
   // To be called once the engine has a tier. Throws std::system_error.
   void start_cold_reads();
 
@@ -148,6 +151,7 @@ class Reactor final : private ConnectionHandler {
   PrimaryShare primary_share_;
   FsyncGroup fsync_group_;
   std::unique_ptr<ColdReads> cold_reads_;
+  bool forces_aof_writes_ = false;
 
   int64_t cron_hz_ = 0;                            // 0: the cron has not started
   uint64_t next_cron_us_ = 0;                      // mono_us()
