@@ -1,5 +1,5 @@
 /** callSync(), multi(), and what call() guarantees without a socket. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { createGroup, createServer, type EmbeddedServer, ReplyError } from 'kvasir';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -112,6 +112,20 @@ describe('call()', () => {
       }
     },
   );
+
+  test.each([false, true])('lets no write come between LRANGE and DEL (worker: %s)', async (worker) => {
+    const server = await startEmbedded({ worker, 'command-slice-threshold': 10 });
+    const writer = await connectTo(server);
+    let pushed = await server.call<number>('RPUSH', 'list', ...range(20_000));
+    let taken: string[] | undefined;
+    void server.call<string[]>('LRANGE', 'list', 0, -1).then((items) => {
+      taken = items;
+    });
+    const deleted = server.call('DEL', 'list');
+    for (; taken === undefined; pushed++) await writer.send('RPUSH', 'list', 'late');
+    await deleted;
+    expect(taken.length + (await server.call<number>('LLEN', 'list'))).toBe(pushed);
+  });
 
   test('is neither refused by maxclients nor closed by timeout', async () => {
     const server = await startEmbedded({ maxclients: 1, timeout: 1 });
@@ -267,6 +281,42 @@ describe('callSync()', () => {
     expect(await client.readPush()).toEqual(['invalidate', ['k']]);
     expect(await client.send('EXEC')).toBeNull();
     expect(server.callSync('INFO', 'commandstats')).toContain('cmdstat_set:calls=1,');
+  });
+
+  test('leaves no write for process.exit() to lose while an fsync runs', async () => {
+    const dir = temporaryDir();
+    const server = await startEmbedded({ dir });
+    const file = join(dir, 'appendonlydir/appendonly.aof.1.incr.aof');
+    let unwritten = 0;
+    // An fsync starts once a second.
+    for (let size = 0, until = performance.now() + 1200; performance.now() < until; ) {
+      server.callSync('INCR', 'n');
+      const before = size;
+      size = statSync(file).size;
+      if (size === before) unwritten++;
+    }
+    expect(unwritten).toBe(0);
+  });
+
+  test('gets the reply of a script that has made the server busy', async () => {
+    const server = await startEmbedded({ 'busy-reply-threshold': 1, loglevel: 'nothing' });
+    const script = `
+      local function now() local t = redis.call('TIME') return t[1] * 1e6 + t[2] end
+      local began = now()
+      while now() < began + 200000 do end
+      return redis.call('INCR', 'n')`;
+    server.callSync('SELECT', 1);
+    expect([server.callSync('EVAL', script, 0), server.callSync('GET', 'n')]).toEqual([1, '1']);
+  });
+
+  test('does not time out a client whose request waits for the end of a loop', async () => {
+    const server = await startEmbedded({ timeout: 1 });
+    const [waiting, idle] = [await connectTo(server), await connectTo(server)];
+    await waiting.send('PING');
+    const id = await idle.send('CLIENT', 'ID');
+    const set = waiting.send('SET', 'k', 'v');
+    while (server.callSync('CLIENT', 'LIST', 'ID', `${id}`) !== '');
+    expect(await set).toBe('OK');
   });
 
   test('follows a fake Date, and is refused inside it', async () => {

@@ -15,6 +15,11 @@ void adjust_buffers(Core& core, Connection& c) {
                          c.limited_output() + c.unsent_log());
 }
 
+// An application on the server's thread may have kept it from reading a request.
+bool has_unread_request(const Connection& c) {
+  return !c.flags.close_after_reply && (!c.buffered.empty() || unread_bytes(c.socket.fd()) > 0);
+}
+
 }  // namespace
 
 void ClientCron::run(int64_t hz) {
@@ -50,7 +55,7 @@ bool ClientCron::close_if_timed_out(Connection& c) {
     core.log(LogLevel::kVerbose, "Closing client that did not finish its TLS handshake");
   } else if (core.settings.timeout_s > 0 && !c.suspended && !c.has_backlog && !c.in_process &&
              c.client_class() == ClientClass::kNormal && !c.flags.monitor && c.held.parts.empty() &&
-             idle_s > core.settings.timeout_s) {
+             idle_s > core.settings.timeout_s && !has_unread_request(c)) {
     core.log(LogLevel::kVerbose, "Closing idle client");
     // A group's relay would learn of a FIN only after its client had read all replies.
     if (core.commits.enabled) reset_if_unsent(c.socket.fd());

@@ -51,8 +51,12 @@ void ReplyWriter::send_queued(const Connection* busy) {
     Connection* const c = queue_[i].get();
     if (c != nullptr && c != busy) flush_and_settle(*c);
   }
+  // `flush_queued` does not tell, because the synchronous client sets it to stay out of the queue.
+  const bool is_busy_queued =
+      busy != nullptr &&
+      std::ranges::any_of(queue_, [busy](const ConnectionHandle handle) { return handle.get() == busy; });
   queue_.clear();
-  if (busy != nullptr && busy->flush_queued) queue_.push_back(busy->handle);
+  if (is_busy_queued) queue_.push_back(busy->handle);
   io_threads_.submit();
 }
 
