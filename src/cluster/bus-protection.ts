@@ -2,7 +2,7 @@
 
 import { isLoopback } from '../base/announced.js';
 import type { BusAccessRules } from '../bus/bus-access.js';
-import { type BusKeys, configuredKeys } from '../bus/bus-password.js';
+import { type BusKeys, configuredKeys, hashOf } from '../bus/bus-password.js';
 import { busKeys, explainRefusal, isInProtectedMode } from '../node/bus-keys.js';
 import type { NodeDependencies } from '../node/server-host.js';
 import type { SavedCluster } from './view/nodes-conf.js';
@@ -24,6 +24,9 @@ export interface BusProtectionDependencies extends Pick<NodeDependencies, 'confi
 }
 
 export class BusProtection implements BusAccessRules {
+  /** The passwords that ACL SETUSER has added for the users of the bus, newest first. */
+  #given: readonly string[] = [];
+
   constructor(private readonly deps: BusProtectionDependencies) {}
 
   /** With TLS, the certificates admit the nodes. */
@@ -31,7 +34,7 @@ export class BusProtection implements BusAccessRules {
     const { config } = this.deps;
     return config.bool('tls-cluster')
       ? configuredKeys(config)
-      : busKeys(config, (user) => this.#acceptedHashes(user));
+      : busKeys(config, (user) => this.#acceptedHashes(user), this.#given);
   }
 
   /**
@@ -44,6 +47,24 @@ export class BusProtection implements BusAccessRules {
       passwordsOf(name) === null && (mayReplicate(name) || config.bool('protected-mode'));
     const users = user !== 'default' && mayReplicate('default') ? [user, 'default'] : [user];
     return users.some(isOpen) ? null : users.flatMap((name) => passwordsOf(name) ?? []);
+  }
+
+  /** Called before ACL SETUSER. A node can prove only a password that it has seen in plain text. */
+  noteRules(user: string, rules: readonly string[]): void {
+    const { config, log } = this.deps;
+    const login = config.str('primaryuser') || 'default';
+    const password = rules.findLast((rule) => rule.startsWith('>'))?.slice(1);
+    const isUsed = config.value('cluster-bus-password').length === 0 && !config.bool('tls-cluster');
+    if (password === undefined || !isUsed || ![login, 'default'].includes(user)) return;
+    const accepted = this.#acceptedHashes(login) ?? [];
+    this.#given = [
+      password,
+      ...this.#given.filter((one) => one !== password && accepted.includes(hashOf(one))),
+    ];
+    if (![config.str('primaryauth'), config.str('requirepass')].includes(password))
+      log.warning(
+        `The cluster bus can use the new password of the user ${user} only until a restart. Put it into primaryauth or requirepass.`,
+      );
   }
 
   isProtected(): boolean {
@@ -72,8 +93,10 @@ export class BusProtection implements BusAccessRules {
       );
     const members = saved?.nodes.filter(({ id }) => id !== saved.myself) ?? [];
     if (members.length === 0) return null;
+    const isChosen =
+      config.wasLoaded('cluster-bus-password') || config.value('cluster-bus-password').length > 0;
     const file = config.str('cluster-config-file');
-    if (!allowsNone && !saved!.hasBusPassword && !config.wasLoaded('cluster-bus-password'))
+    if (!allowsNone && !saved!.hasBusPassword && !isChosen)
       return (
         `The cluster bus now requires the server's password, but the nodes in ${file} ran without one, and may refuse it. ` +
         'Start each node with cluster-bus-password "PASSWORD nopass", where PASSWORD is that of the server, and remove the ' +

@@ -75,7 +75,7 @@ export class Cluster implements ShardNode {
   /** Null on a server that keeps no files. */
   #file: NodesFile | null;
   readonly #sockets: BusSockets<Link>;
-  readonly #protection: BusProtection;
+  readonly busProtection: BusProtection;
   readonly #map: ClusterMapWriter;
   readonly #plane: ControlPlane;
   replies: TopologyReplies;
@@ -110,8 +110,8 @@ export class Cluster implements ShardNode {
     const { config, log, native } = deps;
     this.#file = config.directory.scratch !== null ? null : this.#nodesFile();
     const saved = this.#load();
-    this.#protection = new BusProtection(deps);
-    const refusal = this.#protection.startRefusal(saved);
+    this.busProtection = new BusProtection(deps);
+    const refusal = this.busProtection.startRefusal(saved);
     if (refusal !== null) throw new ClusterFatal(refusal);
     this.dataFiles = new DataFiles(
       {
@@ -130,7 +130,7 @@ export class Cluster implements ShardNode {
     this.#plane = this.#fatalOnFileError(
       () => new ControlPlane(world, this.#planeHost(world), this.#settings(), saved),
     );
-    this.#sockets = new BusSockets(this.#plane, () => this.#afterLinkEvent(), deps, this.#protection);
+    this.#sockets = new BusSockets(this.#plane, () => this.#afterLinkEvent(), deps, this.busProtection);
     this.replies = new TopologyReplies(this.topology.views);
     this.#wasPrimary = this.topology.isPrimary;
     this.migrations = new Migrations(
@@ -415,7 +415,7 @@ export class Cluster implements ShardNode {
 
   #nodesConf(): Buffer {
     const bytes = this.topology.nodesConfBytes(this.dataFiles.durability);
-    return this.#protection.hasPassword ? withBusPassword(bytes) : bytes;
+    return this.busProtection.hasPassword ? withBusPassword(bytes) : bytes;
   }
 
   #applyChanges(): void {

@@ -1,5 +1,5 @@
 /** Turns the options of createServer() into a configuration, through the loader that reads valkey.conf. */
-import { existsSync, mkdirSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { fromUtf8, toPath, toUtf8 } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
 import { type Config, findParameter } from '../config/config.js';
@@ -140,7 +140,6 @@ export function configureEmbedded(
   if (!anyGiven('loglevel', 'logfile')) config.assign('loglevel', 'warning');
   if (!anyGiven('save', 'dir', 'dbfilename')) config.assign('save', '');
   if (config.value('save').length > 0) implyAof(config);
-  if (usesFiles && !anyGiven('appendfilename')) nameAofAfterSnapshot(config);
   // A stalled replica must not hold close() beyond the time limit of a test hook.
   if (!anyGiven('shutdown-timeout')) config.assign('shutdown-timeout', '1');
   if (!usesFiles && !anyGiven('repl-diskless-load')) config.assign('repl-diskless-load', 'swapdb');
@@ -149,15 +148,6 @@ export function configureEmbedded(
     if (warning !== null) log.warning(warning);
   });
   return { ...setup, given, usesFiles };
-}
-
-/** Servers that share a `dir` differ in `dbfilename`. Once it exists, such an AOF is used whatever `appendonly` says. */
-function nameAofAfterSnapshot(config: Config): void {
-  const snapshot = config.str('dbfilename');
-  if (snapshot === 'dump.rdb') return;
-  const name = `${snapshot}.aof`;
-  const manifest = joinPath(config.directory.path, `${config.str('appenddirname')}/${name}.manifest`);
-  if (!config.wasLoaded('appendonly') || existsSync(toPath(manifest))) config.assign('appendfilename', name);
 }
 
 function createDir(lines: readonly DirectiveLine[], directory: PrivateDirectory): void {

@@ -49,6 +49,7 @@ export function aclCat({ server }: CommandCall, args: string[]): Reply {
 /** ACL SETUSER username [rule ...] */
 export function aclSetuser(call: CommandCall, args: string[]): Reply | Promise<Reply> {
   redactFrom(call, args, 2);
+  call.server.cluster?.busProtection.noteRules(args[2]!, args.slice(3));
   return changeUsers(call, (acl) => acl.set(args[2]!, args.slice(3)));
 }
 

@@ -5,11 +5,13 @@ import type { Config } from '../config/config.js';
 /** The hashes of an ACL user's passwords; null if it needs none. */
 export type PasswordsOf = (user: string) => readonly string[] | null;
 
-export function busKeys(config: Config, passwordsOf: PasswordsOf): BusKeys {
+/** `known`: further passwords in plain text, which count while they are accepted. */
+export function busKeys(config: Config, passwordsOf: PasswordsOf, known: readonly string[] = []): BusKeys {
   if (config.value('cluster-bus-password').length > 0) return configuredKeys(config);
   const accepted = passwordsOf(config.str('primaryuser') || 'default');
-  const [own, required] = [config.str('primaryauth'), config.str('requirepass')];
-  const passwords = [own, accepted?.includes(hashOf(required)) ? required : ''].filter((one) => one !== '');
+  const own = config.str('primaryauth');
+  const valid = [config.str('requirepass'), ...known].filter((one) => accepted?.includes(hashOf(one)));
+  const passwords = [own, ...valid].filter((one) => one !== '');
   // Replicas may log in by their certificates alone, which the bus checks too.
   const usesCertificates = accepted?.length === 0 && own === '' && config.bool('tls-cluster');
   return { ...keysOf(passwords, accepted ?? []), allowsNone: accepted === null || usesCertificates };

@@ -25,8 +25,8 @@ interface FoundAof {
 const inDir = (config: Config, name: string): string => joinPath(config.directory.path, name);
 
 /** Null also for an AOF whose manifest cannot be read, which the load reports. */
-function findAof(config: Config): FoundAof | null {
-  const [directory, name] = [config.str('appenddirname'), config.str('appendfilename')];
+function findAof(config: Config, name = config.str('appendfilename')): FoundAof | null {
+  const directory = config.str('appenddirname');
   const pathOf = (file: string): string => inDir(config, joinPath(directory, file));
   if (sizeOf(pathOf(`${name}.manifest`)) === undefined) {
     const single = inDir(config, name);
@@ -56,7 +56,9 @@ export function aofState(config: Config, isOn: boolean): string {
 /** Whether the AOF is still as a first start in an empty directory creates it. */
 function isUnusedAof({ manifest, paths: [base = '', ...increments] }: FoundAof): boolean {
   if (manifest === null) return sizeOf(base) === 0;
-  return manifest.base?.seq === 1 && increments.every((path) => sizeOf(path) === 0) && !hasData(base);
+  // The base is missing if the move of a single file into the directory was interrupted.
+  const hasEmptyBase = manifest.base?.seq === 1 && sizeOf(base) !== undefined && !hasData(base);
+  return hasEmptyBase && increments.every((path) => sizeOf(path) === 0);
 }
 
 /** A replica that was killed in its first sync has a snapshot beside an unused AOF, and synchronizes again. */
@@ -81,11 +83,44 @@ function hiddenByAof(config: Config, file: string, aof: FoundAof, reason: string
 }
 
 /** @throws ServerError */
-export function checkDataFiles(config: Config): void {
-  const aof = config.directory.scratch === null ? findAof(config) : null;
+export function checkDataFiles(config: Config, isEmbedded: boolean): void {
+  if (config.directory.scratch !== null) return;
+  chooseAofName(config, isEmbedded);
+  const aof = findAof(config);
   if (aof === null) return;
   if (config.bool('appendonly')) checkSnapshotIsNotHidden(config, aof);
-  else if (!config.wasLoaded('appendonly')) checkAofIsNotIgnored(config, aof);
+  else if (!config.wasLoaded('appendonly')) checkAofIsNotIgnored(config, aof, isEmbedded);
+}
+
+/**
+ * Embedded servers that share a `dir` differ in `dbfilename`, so their AOFs are named after it. Once such an AOF exists,
+ * every server with that `dbfilename` uses it.
+ */
+function chooseAofName(config: Config, isEmbedded: boolean): void {
+  const snapshot = config.str('dbfilename');
+  if (snapshot === 'dump.rdb' || config.wasLoaded('appendfilename')) return;
+  const name = `${snapshot}.aof`;
+  if (findAof(config, name) === null) {
+    if (!isEmbedded) return;
+    const usual = findAof(config);
+    if (usual !== null && config.wasLoaded('appendonly')) return;
+    const path = inDir(config, snapshot);
+    const mayBeOwn =
+      usual !== null && sizeOf(path) !== undefined && sizeOf(inDir(config, 'dump.rdb')) === undefined;
+    if (mayBeOwn && !isUnusedAof(usual) && !openAddon().readRdbOrigin(path).aofState.startsWith('no '))
+      throw refusal(
+        `The AOF ${inDir(config, usual.name)} may have writes that ${snapshot} lacks. If it is this server's, set appendonly yes. ` +
+          `Otherwise set appendfilename ${name}, or appendonly no.`,
+      );
+  }
+  config.assign('appendfilename', name);
+}
+
+/** A first start leaves its AOF unused if all keys of the snapshot have expired. */
+function hasLiveData(path: string): boolean {
+  if (!hasData(path)) return false;
+  const found = openAddon().checkRdb(path, false);
+  return found?.verdict !== 'sound' || found.keys - found.expired + found.functions > 0;
 }
 
 function checkSnapshotIsNotHidden(config: Config, aof: FoundAof): void {
@@ -94,12 +129,12 @@ function checkSnapshotIsNotHidden(config: Config, aof: FoundAof): void {
   if (openAddon().readRdbOrigin(path).aofState === stateOf(aof, false) && hasData(path))
     throw hiddenByAof(config, snapshot, aof, `${snapshot} was saved later, with the AOF off`);
   if (!isUnusedAof(aof) || (aof.manifest !== null && mayBeReplica(config))) return;
-  const hidden = [config.str('appendfilename'), snapshot].find((name) => hasData(inDir(config, name)));
+  const hidden = [config.str('appendfilename'), snapshot].find((name) => hasLiveData(inDir(config, name)));
   if (hidden !== undefined) throw hiddenByAof(config, hidden, aof, 'it has never had any data');
 }
 
 /** The AOF was turned on by CONFIG SET, or by a setting that is gone. */
-function checkAofIsNotIgnored(config: Config, aof: FoundAof): void {
+function checkAofIsNotIgnored(config: Config, aof: FoundAof, isEmbedded: boolean): void {
   // BGREWRITEAOF leaves no increment if the AOF is off.
   if (!aof.manifest?.increments.length || isUnusedAof(aof)) return;
   const snapshot = config.str('dbfilename');
@@ -107,7 +142,7 @@ function checkAofIsNotIgnored(config: Config, aof: FoundAof): void {
   const recorded = openAddon().readRdbOrigin(path).aofState;
   const isAhead =
     sizeOf(path) === undefined
-      ? config.value('save').length > 0
+      ? isEmbedded || config.value('save').length > 0
       : recorded.startsWith('yes ') &&
         recorded !== stateOf(aof, true) &&
         lastWriteMs(aof.paths) >= lastWriteMs([path]);

@@ -121,7 +121,7 @@ export class Server implements ServerContext {
       this.#resolveStopped = resolve;
     });
     if (config.str('failover-group') !== '' && config.value('save').length > 0) implyAof(config);
-    checkDataFiles(config);
+    checkDataFiles(config, !host.ownsProcess);
     seedHashes(config.str('hash-seed'));
     this.#loop = this.#createLoop();
     const { native } = this.#loop;

@@ -2,7 +2,7 @@
 import { Connection } from '../../client/connection.js';
 import { splitWords } from '../../config/quoting.js';
 import type { Endpoint } from '../access.js';
-import { nameOf } from '../cluster/local/node-config.js';
+import { lastValue, nameOf } from '../cluster/local/node-config.js';
 
 const EMPTY_ROLE = ['resetkeys', 'resetchannels', '-@all', 'alldbs', 'clearselectors'];
 
@@ -20,17 +20,30 @@ function commandFor(line: string): string[] {
   }
 }
 
-/** `lines` are configuration lines. @throws NodeError */
+const usersIn = (lines: readonly string[]): string[] =>
+  lines.filter((line) => nameOf(line) === 'user').map((line) => splitWords(line)![1]!);
+
+/** Undoes the `user` lines of the last run that this run has replaced. */
+export function commandsForDroppedUsers(before: readonly string[], now: readonly string[]): string[][] {
+  const password = lastValue(now, 'requirepass');
+  const standard = ['reset', 'on', '~*', '&*', '+@all', password ? `>${password}` : 'nopass'];
+  return usersIn(before)
+    .filter((name) => !usersIn(now).includes(name))
+    .map((name) => (name === 'default' ? ['ACL', 'SETUSER', name, ...standard] : ['ACL', 'DELUSER', name]));
+}
+
+/** Runs the commands of `undo`, and then applies the configuration lines. @throws NodeError */
 export async function applyGivenUsers(
   { address, access }: Endpoint,
   lines: readonly string[],
+  undo: readonly string[][],
 ): Promise<void> {
   const ordered = ['aclfile', 'role', 'requirepass', 'user'].flatMap((name) =>
     lines.filter((line) => nameOf(line) === name),
   );
   const connection = await Connection.open(address, access);
   try {
-    for (const line of ordered) await connection.ask(commandFor(line));
+    for (const command of [...undo, ...ordered.map(commandFor)]) await connection.ask(command);
   } finally {
     connection.close();
   }

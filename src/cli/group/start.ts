@@ -4,27 +4,37 @@ import { sleep } from '../../base/timers.js';
 import { type GroupState, isComplete, problemsOf } from '../../client/cluster/group.js';
 import { ToolError } from '../../client/errors.js';
 import type { Endpoint } from '../access.js';
-import { parameterValue, parseParameters, type StartOptions } from '../cluster/local/layout.js';
+import {
+  parameterValue,
+  parseParameters,
+  resolveManifest,
+  type StartOptions,
+} from '../cluster/local/layout.js';
 import { type Running, superviseNodes } from '../cluster/local/supervise.js';
 import { clientFlags } from '../cluster/local/tls.js';
 import type { Report } from '../cluster/screen.js';
-import { applyGivenUsers } from './given-users.js';
+import { applyGivenUsers, commandsForDroppedUsers } from './given-users.js';
 import { describeNode, readGroup, warnIfManual } from './status.js';
 
 const POLL_MS = 50;
 
 /** Returns false if a node did not shut down cleanly. @throws ToolError if the group did not start */
-export function runGroupStart(
+export async function runGroupStart(
   report: Report,
   options: StartOptions,
   serverArguments: readonly string[],
 ): Promise<boolean> {
+  const before = resolveManifest(options, [], 'group').parameters;
   return superviseNodes(report, 'group', options, serverArguments, async (running) => {
     const { manifest, nodes, access } = running;
     if (parameterValue(manifest, 'shared-users')?.toLowerCase() === 'yes') {
       const endpoint = { address: nodes[0]!.layout.address, access };
       await waitForGroup(endpoint, nodes.length);
-      await applyGivenUsers(endpoint, parseParameters(serverArguments, options.password));
+      await applyGivenUsers(
+        endpoint,
+        parseParameters(serverArguments, options.password),
+        commandsForDroppedUsers(before, manifest.parameters),
+      );
     }
     try {
       await announce(report, options.dir, running);

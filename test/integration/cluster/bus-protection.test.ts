@@ -13,7 +13,7 @@ import {
 import { runCli } from '../../support/cluster-cli.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
 import { KvasirProcess } from '../../support/kvasir-process.js';
-import { temporaryDirectory } from '../../support/tool-process.js';
+import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
 
 const PASSWORD = ['--requirepass', 'secret'];
 
@@ -102,6 +102,39 @@ test('a password that is set node by node closes no link, and nodes.conf records
   await third.client.send('AUTH', 'two');
   await meet(third, first);
   await waitUntilAllKnown([...members, third]);
+});
+
+test('nodes whose password ACL SETUSER has changed still make new links', async () => {
+  const members = await pair(...PASSWORD);
+  for (const rule of ['>new', '<secret'])
+    for (const { client } of members) await client.send('ACL', 'SETUSER', 'default', rule);
+  await members[0].server.logged(/only until a restart/);
+  const third = await start('--requirepass', 'new');
+  await third.client.send('AUTH', 'new');
+  await meet(third, members[0]);
+  await waitUntilAllKnown([...members, third]);
+});
+
+test('a container with KVASIR_BUS_PASSWORD starts on a nodes.conf that does not record it', async () => {
+  const [member] = await pair(...PASSWORD);
+  const directory = temporaryDirectory();
+  writeFileSync(join(directory, 'nodes.conf'), nodesConf(member).replace(' busPassword 1', ''));
+  const options = [
+    '--dir',
+    directory,
+    '--bind',
+    '127.0.0.1',
+    '--port',
+    await freePort(),
+    '--http-port',
+    0,
+    ...memberOptions(await freePort()),
+  ];
+  const node = new ToolProcess([...KVASIR, 'container', ...options], {
+    KVASIR_PASSWORD: 'a',
+    KVASIR_BUS_PASSWORD: 'b',
+  });
+  await node.printed('Ready to accept connections');
 });
 
 test('a node refuses to start if it would be cut off, and each remedy works', async () => {

@@ -13,6 +13,7 @@ const ELEMENTS = Array.from({ length: 5000 }, () => 'old');
 test.each([
   ['LRANGE events 0 -1', 'INCR batches', 'DEL events'],
   ['LRANGE events 0 -1', 'LTRIM events 1 0'],
+  ['BLPOP bell 0.01', 'LRANGE events 0 -1', 'INCR batches', 'DEL events'],
   ['LRANGE events 0 -1', 'FLUSHDB'],
   ['LRANGE events 0 -1', 'MULTI', 'UNLINK events', 'EXEC'],
   ['LRANGE other 0 -1', 'LRANGE events 0 -1', 'PING', 'DEL events'],

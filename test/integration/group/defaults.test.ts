@@ -90,11 +90,11 @@ test('`kvasir group start` shares users, and applies those that a later run give
     );
   };
   const first = await start('one', '--user', 'app', 'on', '>leaked');
-  expect(await send(1, 'AUTH one', 'ACL DELUSER app')).toBe(1);
+  expect(await send(1, 'AUTH one', 'ACL SETUSER added on')).toBe('OK');
   await first.kill('SIGTERM');
   await start('two', '--role', 'reader', '+@read', '--user', 'other', 'on', '>new', 'role=reader');
   for (const node of [0, 1, 2]) {
-    expect(await send(node, 'AUTH two', 'ACL USERS')).toEqual(['default', 'other']);
+    expect(await send(node, 'AUTH two', 'ACL USERS')).toEqual(['added', 'default', 'other']);
     expect(errorOf((await send(node, 'AUTH one'))!)).toMatch(/^WRONGPASS/);
   }
 });

@@ -171,6 +171,32 @@ test('embedded servers in one directory keep their own writes without a save', a
       expect(await run(dir, { dbfilename, ...options }, [], { save: false })).toBe(`${i}`);
 });
 
+test('an AOF that is named after its snapshot is not passed over', async () => {
+  const [dir, options] = [temporaryDirectory(), { dbfilename: 'app.rdb' }];
+  await run(dir, { ...options, ...ON }, ['SET order old'], { save: false });
+  await expect(run(dir, { ...options, save: '' })).rejects.toThrow('has writes that app.rdb lacks');
+  expect(await run(dir, options)).toBe('old');
+  const server = await KvasirProcess.start(dir, ['--dbfilename', 'app.rdb', '--save', '3600 1']);
+  await (await server.connect()).send('SET', 'order', 'new');
+  await server.kill('SIGTERM');
+  await expectRefusal(dir, options, 'with the AOF off');
+});
+
+test('an embedded server does not begin a second AOF beside one of the usual name that may be its own', async () => {
+  const [dir, options] = [temporaryDirectory(), { dbfilename: 'app.rdb' }];
+  await run(dir, { ...options, appendfilename: 'appendonly.aof' }, ['SAVE', 'SET order new'], {
+    save: false,
+  });
+  await expect(run(dir, options)).rejects.toThrow("If it is this server's, set appendonly yes");
+  expect(await run(dir, { ...options, ...ON })).toBe('new');
+});
+
+test('a snapshot whose keys have expired does not stop the second start', async () => {
+  const dir = temporaryDirectory();
+  await run(dir, OFF, ['DEBUG SET-ACTIVE-EXPIRE 0', 'SET order old PX 1', 'DEBUG SLEEP 0.01']);
+  for (let i = 0; i < 2; i++) expect(await run(dir, IMPLIED, [], { save: false })).toBeNull();
+});
+
 test.each([{ save: '' }, OFF])('an embedded server with %j has no AOF', async (options) => {
   const dir = temporaryDirectory();
   await run(dir, options, ['SET order 1'], { save: false });

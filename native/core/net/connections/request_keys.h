@@ -18,7 +18,13 @@ class RequestKeys {
     each_key(command, argv, [&](int i) { hashes_.insert(hash_bytes(argv[static_cast<size_t>(i)])); });
   }
 
-  [[nodiscard]] bool empty() const { return hashes_.empty() && !are_unknown_; }
+  // Takes the next request of a pipeline. Adds the keys of a read, and returns whether a write uses any so
+  // far.
+  bool follow(const Command& command, std::span<const Slice> argv) {
+    if (command.may_write()) return (!hashes_.empty() || are_unknown_) && affects(command, argv);
+    add(command, argv);
+    return false;
+  }
 
   // Whether it is a write that may use one of the keys, as any script or write without keys may.
   [[nodiscard]] bool affects(const Command& command, std::span<const Slice> argv) const {

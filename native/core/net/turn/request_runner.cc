@@ -229,13 +229,13 @@ void RequestRunner::run_remaining_except(const Connection* busy) {
 }
 
 bool RequestRunner::has_dependent_write(const Call& call) const {
+  if (inseparable_ == &call.client) return true;
   RequestKeys used;
   used.add(call.command, call.argv);
   for (const QueuedRequest& item : running_) {
     const Command* const command = item.pending.command;
     if (&item <= running_item_ || item.connection.get() != &call.client || command == nullptr) continue;
-    if (!used.empty() && used.affects(*command, item.pending.args())) return true;
-    if (!command->may_write()) used.add(*command, item.pending.args());
+    if (used.follow(*command, item.pending.args())) return true;
   }
   return false;
 }
@@ -476,34 +476,57 @@ void RequestRunner::resume_after_disk(Connection& c) {
   end_suspension(c);
 }
 
-// Runs the first saved request.
-void RequestRunner::run_saved(Connection& c) {
+// Runs the first saved request. Returns false if the client has to wait again, or is closing.
+bool RequestRunner::run_saved(Connection& c) {
   CHECK(c.suspended && !c.saved.empty());
   parts_.core.delays.set(&c.delay, {});
   Pending p = reader_.take_saved(c);
   if (request_consumes_data(c, p)) read_ahead_.probe(c);
   if (c.closing) {
     p.request.release_buffers();
-    return;
+    return false;
   }
   if (begin_request(c, p) && !reject_if_half_closed(c, p)) {
     DispatchBatch decisions;
     const Executed how = parts_.dispatcher.execute(c, p, &decisions);
     if (how != Executed::kDone) {
       suspend(c, p, how);
-      return;
+      return false;
     }
     finish_request(c, p);
   }
-  resume(c);
+  return !c.closing;
+}
+
+// How many saved requests must run without a gap: if the first is a read, those up to the last write that
+// depends on a read.
+size_t RequestRunner::count_inseparable(const Connection& c) const {
+  // Longer pipelines arrive in several packets anyway, and each resumed read pays for this search.
+  constexpr size_t kMaxLookahead = 16;
+  RequestKeys used;
+  size_t seen = 0, count = 1;
+  for (auto saved = c.saved.begin(); saved != c.saved.end() && seen < kMaxLookahead; ++saved) {
+    Pending p{.request = saved->view()};
+    if (p.request.argc > 0) p.look_up(parts_.core.table, nullptr);
+    if (++seen == 1 && (p.command == nullptr || (p.command->flags & kCmdReadonly) == 0)) break;
+    if (p.command != nullptr && used.follow(*p.command, p.args())) count = seen;
+  }
+  return count;
 }
 
 void RequestRunner::run_resumed(Connection& c) {
   if (!c.saved.empty()) {
     const std::optional<ResumedWait> wait = std::exchange(c.postponed_wait, std::nullopt);
     c.resumed = wait ? &*wait : nullptr;
-    run_saved(c);
-    c.resumed = nullptr;
+    size_t left = count_inseparable(c);
+    bool goes_on = true;
+    for (; goes_on && left > 0 && !c.saved.empty(); left--) {
+      inseparable_ = left > 1 ? &c : nullptr;
+      goes_on = run_saved(c);
+      c.resumed = nullptr;
+    }
+    inseparable_ = nullptr;
+    if (goes_on) resume(c);
     return;
   }
   end_suspension(c);
@@ -511,7 +534,7 @@ void RequestRunner::run_resumed(Connection& c) {
 }
 
 void RequestRunner::rerun(Connection& c) {
-  if (!c.closing) run_saved(c);
+  if (!c.closing && run_saved(c)) resume(c);
 }
 
 void RequestRunner::unblocked(Connection& c) {

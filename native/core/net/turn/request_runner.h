@@ -91,7 +91,8 @@ class RequestRunner {
   [[gnu::always_inline]] inline bool begin_request(Connection& c, Pending& p);
   [[gnu::always_inline]] inline void execute(Connection& c, Pending& p, DispatchBatch* decisions);
   void run_resumed(Connection& c);
-  void run_saved(Connection& c);
+  bool run_saved(Connection& c);
+  [[nodiscard]] size_t count_inseparable(const Connection& c) const;
   [[nodiscard]] bool others_fill_held_replies(const Connection& c) const;
   bool reject_if_half_closed(Connection& c, Pending& p);
   template <bool kPlain = false>
@@ -113,6 +114,7 @@ class RequestRunner {
   ReplicaFeed& replica_feed_;
   std::vector<QueuedRequest> running_, set_aside_;
   const QueuedRequest* running_item_ = nullptr;  // in running_
+  const Connection* inseparable_ = nullptr;      // its running saved request has a dependent write behind it
   uintptr_t prefetched_room_ = 0;                // where prefetch_reply_room() has stopped
   bool had_long_replies_ = false;                // in the last batch
   std::vector<ConnectionHandle> postponed_;
