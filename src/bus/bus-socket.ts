@@ -39,7 +39,7 @@ export class BusSocket extends EventEmitter {
   localAddress = '';
   bytesRead = 0;
   unsentBytes = 0;
-  /** The peer has closed the connection in order. */
+  /** The peer has closed or reset the connection. */
   hasEnded = false;
   /** Why no TCP connection was made. It names ECONNREFUSED only if every address has refused. */
   connectError: string | null = null;
@@ -140,7 +140,7 @@ export class BusSocket extends EventEmitter {
     } else if (this.#phase === 'connecting') {
       this.#tryNextAddress(getSystemErrorName(value));
     } else {
-      this.hasEnded = value === 0;
+      this.hasEnded = value === 0 || getSystemErrorName(value) === 'ECONNRESET';
       this.destroy();
     }
   }

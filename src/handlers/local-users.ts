@@ -20,11 +20,12 @@ export function refuseLocalChange({
   const ports = [config.int('failover-port'), config.int('failover-tls-port')].filter((port) => port !== 0);
   const store = group?.plane.member?.node.store;
   if (store === undefined || ports.length === 0 || users.isControlled || group!.isReplica) return null;
+  // On one host, the address tells nothing.
+  const ownIp = store.state.nodes.get(store.id)?.description.ip;
   const identity = native.reactor.describeClient(client.id);
   const [, peer, port] = / addr=\[?(\S+?)]?:\d+ laddr=\S+:(\d+) /.exec(identity) ?? [];
-  const mayBeRelayed = [...store.state.nodes.values()].some(
-    ({ id, description }) => id !== store.id && description.ip === peer,
-  );
+  const mayBeRelayed =
+    peer !== ownIp && [...store.state.nodes.values()].some(({ description }) => description.ip === peer);
   const isDeliberate = identity.includes(` lib-name=${CALLS_EVERY_NODE} `);
   return (mayBeRelayed || ports.includes(Number(port))) && !isDeliberate ? LOCAL_CHANGE : null;
 }

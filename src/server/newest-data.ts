@@ -14,6 +14,9 @@ import { Manifest } from '../persistence/aof-manifest.js';
 import { hasData, sizeOf } from '../persistence/file-contents.js';
 import { sealOf } from '../shard/file-marks.js';
 
+/** `created` is rounded down to a second, and a save opens its file at about that time. */
+const SAVE_START_SLACK_S = 2;
+
 interface FoundAof {
   /** For messages: a path or pattern relative to `dir` that covers its files. */
   readonly name: string;
@@ -44,11 +47,28 @@ function findAof(config: Config, name = config.str('appendfilename')): FoundAof 
   }
 }
 
+const markOf = (paths: readonly string[] | undefined): string =>
+  (paths && sealOf(paths.map(toPath))) ?? 'none';
+
 function stateOf(aof: FoundAof | null, isOn: boolean): string {
-  return `${isOn ? 'yes' : 'no'} ${(aof && sealOf(aof.paths.map(toPath))) ?? 'none'}`;
+  return `${isOn ? 'yes' : 'no'} ${markOf(aof?.paths)} ${markOf(aof?.paths.slice(0, 1))}`;
 }
 
-/** What a snapshot records: whether the AOF has its data too, and the mark of the AOF beside it. */
+/**
+ * Where a snapshot stands in the history of an AOF, by the contents of both: it has the AOF's present data or later ones
+ * (`end`), it was saved while this base had fewer writes (`within`), or it began before or after the base did.
+ */
+function placeOf(snapshot: string, aof: FoundAof): 'end' | 'within' | 'before' | 'after' | 'unknown' {
+  const { aofState: recorded, created } = openAddon().readRdbOrigin(snapshot);
+  const [, mark, baseMark] = recorded.split(' ');
+  if (mark === markOf(aof.paths)) return 'end';
+  if (baseMark === markOf(aof.paths.slice(0, 1))) return 'within';
+  const baseCreated = openAddon().readRdbOrigin(aof.paths[0] ?? '').created;
+  if (created === 0 || baseCreated === 0 || created === baseCreated) return 'unknown';
+  return created < baseCreated ? 'before' : 'after';
+}
+
+/** What a snapshot records: whether the AOF has its data too, and the marks of the AOF beside it and of its base. */
 export function aofState(config: Config, isOn: boolean): string {
   return stateOf(findAof(config), isOn);
 }
@@ -139,13 +159,13 @@ function checkAofIsNotIgnored(config: Config, aof: FoundAof, isEmbedded: boolean
   if (!aof.manifest?.increments.length || isUnusedAof(aof)) return;
   const snapshot = config.str('dbfilename');
   const path = inDir(config, snapshot);
-  const recorded = openAddon().readRdbOrigin(path).aofState;
+  const place = placeOf(path, aof);
   const isAhead =
     sizeOf(path) === undefined
       ? isEmbedded || config.value('save').length > 0
-      : recorded.startsWith('yes ') &&
-        recorded !== stateOf(aof, true) &&
-        lastWriteMs(aof.paths) >= lastWriteMs([path]);
+      : place === 'within' ||
+        place === 'before' ||
+        (place === 'unknown' && lastWriteMs(aof.paths) > lastWriteMs([path]));
   if (!isAhead) return;
   throw refusal(
     `The AOF ${inDir(config, aof.name)} has writes that ${snapshot} lacks, but appendonly is not set. ` +
@@ -153,24 +173,32 @@ function checkAofIsNotIgnored(config: Config, aof: FoundAof, isEmbedded: boolean
   );
 }
 
+/** Whether the file was copied here in a way that leaves its order with the AOF's last write open. */
+function isCopy(snapshot: string): boolean {
+  const { aofState: recorded, created } = openAddon().readRdbOrigin(snapshot);
+  const { birthtimeMs, mtimeMs } = statSync(toPath(snapshot));
+  const hasLostTime = mtimeMs >= birthtimeMs;
+  return birthtimeMs > (created + SAVE_START_SLACK_S) * 1000 && (recorded !== '' || hasLostTime);
+}
+
 /**
- * A snapshot of Valkey or of a release before 0.9 records nothing of the AOF. If it is the newer file, either a clean
- * shutdown wrote it, or the AOF was abandoned. Only their data tell which, so an implied AOF must load to the same data.
+ * A snapshot that does not record this AOF is from Valkey, from a release before 0.9, or from another directory. If it
+ * may be the newer file, only their data tell whether the AOF has all of it. So an implied AOF must load to the same data.
  */
 export function findRivalSnapshot(config: Config): RivalSnapshot | null {
   const aof = config.wasLoaded('appendonly') ? null : findAof(config);
   if (aof === null) return null;
   const snapshot = config.str('dbfilename');
   const path = inDir(config, snapshot);
-  const { aofState: recorded, created } = openAddon().readRdbOrigin(path);
-  // A copy has a new modification time, and `created` is rounded down to a second.
-  const savedMs = Math.min(lastWriteMs([path]), created === 0 ? Infinity : (created + 1) * 1000);
+  const place = placeOf(path, aof);
+  if (place !== 'after' && place !== 'unknown') return null;
   // A key may expire just after the final save, within the same tick of the file system's clock.
-  if (recorded !== '' || savedMs <= lastWriteMs(aof.paths)) return null;
+  const isNewer = lastWriteMs([path]) > lastWriteMs(aof.paths);
+  if (!isNewer && !(place === 'after' && isCopy(path))) return null;
   const found = openAddon().checkRdb(path, false);
   if (found?.verdict !== 'sound' || found.keys + found.functions === 0) return null;
   return {
     path: toPath(path),
-    refusal: hiddenByAof(config, snapshot, aof, 'it is older and has other data'),
+    refusal: hiddenByAof(config, snapshot, aof, 'it has other data, which may be older'),
   };
 }

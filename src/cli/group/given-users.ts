@@ -1,4 +1,5 @@
 /** The configuration supplies only a group's first shared users, so `kvasir group start` sends those that it is given later. */
+import { isLoopback } from '../../base/announced.js';
 import { Connection } from '../../client/connection.js';
 import { splitWords } from '../../config/quoting.js';
 import type { Endpoint } from '../access.js';
@@ -43,7 +44,11 @@ export async function applyGivenUsers(
   );
   const connection = await Connection.open(address, access);
   try {
+    // Protected mode forbids sharing a default user without a password, for the sake of nodes on other hosts.
+    const [, protectedMode] = (await connection.ask(['CONFIG', 'GET', 'protected-mode'])) as [string, string];
+    if (isLoopback(address.host)) await connection.ask(['CONFIG', 'SET', 'protected-mode', 'no']);
     for (const command of [...undo, ...ordered.map(commandFor)]) await connection.ask(command);
+    await connection.ask(['CONFIG', 'SET', 'protected-mode', protectedMode]);
   } finally {
     connection.close();
   }

@@ -44,7 +44,24 @@ test('a group that had only snapshots begins its AOF with them', async () => {
 });
 
 test('without shared users, failover-port refuses a change of users, and `kvasir group call` makes it', async () => {
-  const { nodes, ports } = await startWith('--failover-port', () => ['--user', 'app', 'on', '>secret']);
+  let hosts = 1;
+  const { nodes, ports } = await startWith('--failover-port', () => {
+    // A primary knows a relayed client by its address.
+    const source = `127.0.0.${++hosts}`;
+    return [
+      '--user',
+      'app',
+      'on',
+      '>secret',
+      '--bind',
+      source,
+      '127.0.0.1',
+      '--bind-source-addr',
+      source,
+      '--cluster-announce-ip',
+      source,
+    ];
+  });
   for (const port of ports.values()) {
     const client = await RespClient.connect({ port });
     for (const command of ['ACL DELUSER app', 'CONFIG SET requirepass new'])

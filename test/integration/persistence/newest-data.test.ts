@@ -53,6 +53,14 @@ function dropRecord(dir: string) {
   writeFileSync(path, `${bytes.slice(0, -8)}${'\0'.repeat(8)}`, 'latin1');
 }
 
+/** Changes the time in an RDB file's header, as if the file were a copy of an older one. */
+function backdate(path: string, seconds: number) {
+  const bytes = readFileSync(path);
+  const at = bytes.indexOf('ctime') + 'ctime'.length + 1;
+  bytes.writeInt32LE(bytes.readInt32LE(at) - seconds, at);
+  writeFileSync(path, bytes.fill(0, bytes.length - 8));
+}
+
 function ageAof(dir: string) {
   for (const path of filesIn(join(dir, 'appendonlydir'))) utimesSync(path, 1e9, 1e9);
 }
@@ -137,13 +145,42 @@ describe('a newer snapshot without a record', () => {
     },
   );
 
-  test('is not newer because it was copied last', async () => {
+  test('is older than an AOF that began later, whichever was copied last', async () => {
     const dir = temporaryDirectory();
-    await run(dir, ON, ['SET order old', 'SAVE', 'SET order new'], { save: false });
+    await run(dir, OFF, ['SET order old']);
+    await run(dir, ON, ['SET order new'], { save: false });
     dropRecord(dir);
-    for (const path of filesIn(dir)) utimesSync(path, 4e9, path.endsWith('dump.rdb') ? 4e9 + 1 : 4e9);
+    backdate(join(dir, 'dump.rdb'), 100);
+    ageAof(dir);
     expect(await run(dir, IMPLIED)).toBe('new');
   });
+
+  test('stops an abandoned AOF that was copied last', async () => {
+    const dir = temporaryDirectory();
+    await run(dir, ON, ['SET order old']);
+    await run(dir, OFF, ['SET order new']);
+    dropRecord(dir);
+    backdate(join(dir, 'dump.rdb'), 100);
+    backdate(join(dir, 'appendonlydir/appendonly.aof.1.base.rdb'), 200);
+    await expectRefusal(dir, IMPLIED, 'has other data');
+  });
+});
+
+test("another server's newer snapshot stops an implied AOF", async () => {
+  const [dir, other] = [temporaryDirectory(), temporaryDirectory()];
+  await run(dir, IMPLIED, ['SET order old']);
+  await run(other, OFF, ['SET order new']);
+  ageAof(dir);
+  cpSync(join(other, 'dump.rdb'), join(dir, 'dump.rdb'));
+  await expectRefusal(dir, IMPLIED, 'has other data');
+});
+
+test('kvasir-server without appendonly does not ignore an AOF that began after the snapshot', async () => {
+  const dir = temporaryDirectory();
+  await run(dir, OFF, ['SET order old']);
+  await run(dir, ON, ['SET order new'], { save: false });
+  backdate(join(dir, 'dump.rdb'), 100);
+  await expect(KvasirProcess.start(dir, [])).rejects.toThrow('Set appendonly yes to start from the AOF');
 });
 
 test.each([
