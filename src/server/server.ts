@@ -636,7 +636,8 @@ export class Server implements ServerContext {
       requestTick: () => this.#loop.scheduleCron(),
       isLoading: () => this.loading,
       timeoutMs: () => this.config.int('shutdown-timeout') * 1000,
-      departure: () => this.group?.departure ?? this.node?.host.departure ?? null,
+      // A node that has left its group may still have relays.
+      departure: () => this.#group?.departure ?? this.node?.host.departure ?? null,
       drain: this.replication.drain,
       steps: [
         (flags) =>

@@ -1,4 +1,7 @@
 /** An operator's actions lose no job of the workers that wait in BRPOP on failover-port. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { type GroupNode, primaryAmong, startWith } from '../../support/group.js';
 import { JOBS_KEY, PopWorkers } from '../../support/pop-workers.js';
@@ -48,4 +51,21 @@ test.each(Object.entries(ACTIONS))('%s loses no job', async (_, act) => {
   await workers.stop();
   const left = (await primary.send('LRANGE', JOBS_KEY, 0, -1)) as string[];
   expect(workers.check(left)).toEqual({ lost: [], repeated: [] });
+});
+
+test('a node that stops right after GROUP LEAVE first delivers the job of a slow worker', async () => {
+  const { nodes, ports } = await startWith('--failover-port');
+  const [primary, replica] = nodes;
+  // More than the sockets hold.
+  const job = 'x'.repeat(16 << 20);
+  await primary.send('LPUSH', 'q', job);
+  const worker = connect(ports.get(replica)!, replica.host);
+  onTestFinished(() => void worker.destroy());
+  worker.write('BRPOP q 0\r\n');
+  await once(worker, 'readable');
+  expect(await replica.send('GROUP', 'LEAVE')).toBe('OK');
+  const stopped = replica.kill('SIGTERM');
+  await expect.poll(() => replica.log).toContain('User requested shutdown');
+  expect((await buffer(worker)).length).toBe(`*2\r\n$1\r\nq\r\n$${job.length}\r\n${job}\r\n`.length);
+  await stopped;
 });
