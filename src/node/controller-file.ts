@@ -113,20 +113,20 @@ export class ControllerFile implements StateFile {
     return Object.assign(write, { cancel });
   }
 
-  markAsCopyOf(node: string): void {
+  markAsCopyOf(membership: string): void {
     const path = this.#markPath;
-    const failure = path === null ? null : this.disk.replace(path, Buffer.from(`${node}\n`), false);
+    const failure = path === null ? null : this.disk.replace(path, Buffer.from(`${membership}\n`), false);
     if (failure !== null)
       this.warn(
         `Could not ${failure.step} ${path}: ${failure.reason}. After a restart, this copy could take its original's place.`,
       );
   }
 
-  /** A mark with another ID is left from a membership that has ended. One that cannot be read counts. */
-  isMarkedAsCopyOf(node: string): boolean {
+  /** A mark with other IDs is left from a membership that has ended. One that cannot be read counts. */
+  isMarkedAsCopyOf(membership: string): boolean {
     const path = this.#markPath;
     try {
-      return path !== null && this.disk.read(path)?.includes(node) === true;
+      return path !== null && this.disk.read(path)?.includes(membership) === true;
     } catch (error) {
       this.warn(`Could not read ${path}: ${strerror(error)}`);
       return true;

@@ -29,7 +29,13 @@ export class TwinCheck {
     private readonly peers: Peers,
   ) {
     this.#home = store.myself?.description;
-    if (store.myself !== undefined && world.file.isMarkedAsCopyOf(store.id)) this.#endAsCopy(store.myself);
+    if (store.myself !== undefined && world.file.isMarkedAsCopyOf(this.#membership))
+      this.#endAsCopy(store.myself);
+  }
+
+  /** The node's ID is not enough, because a soft CLUSTER RESET keeps it. */
+  get #membership(): string {
+    return `${this.store.id} ${this.store.state.header.cluster}`;
   }
 
   update(): void {
@@ -55,7 +61,7 @@ export class TwinCheck {
     if (isStopping) return;
     // A copy may have started while we were down.
     if (isSamePlace(own, this.#home) && !isSamePlace(own, myself.description)) return;
-    this.world.file.markAsCopyOf(myself.id);
+    this.world.file.markAsCopyOf(this.#membership);
     this.#endAsCopy(myself);
   }
 

@@ -47,9 +47,9 @@ export interface StateFile {
   append(change: SavedChange, sync: boolean): boolean;
   beginRewrite(saved: Saved): FileWrite;
   beginAppend(change: SavedChange): FileWrite;
-  /** Records that the directory is a copy of this node's (membership/twin.ts), until an operator removes the mark. */
-  markAsCopyOf(node: string): void;
-  isMarkedAsCopyOf(node: string): boolean;
+  /** Records that the directory is a copy of this member's (membership/twin.ts), until an operator removes the mark. */
+  markAsCopyOf(membership: string): void;
+  isMarkedAsCopyOf(membership: string): boolean;
 }
 
 export const endedWrite = (isSaved: boolean): FileWrite => ({
