@@ -1,7 +1,7 @@
 /**
  * A host that vanishes closes none of the connections that its node has relayed. Their blocking pops would take elements that no
  * client gets, until TCP's keepalive ends them minutes later. So they are closed once that host accepts no
- * connection, or its node has failed. A node that has only ended has closed them itself.
+ * connection, or its node has failed. A node that was stopped has closed them itself, and the clients beside it may still run.
  */
 import { HostNames } from '../bus/host-names.js';
 import type { Member } from './member.js';
@@ -17,8 +17,10 @@ export class LostRelays {
   update({ node: { store, table } }: Member): void {
     const [lost, running] = [new Set<string>(), new Set<string>()];
     for (const node of store.state.nodes.values()) {
-      if (node.health === 'failed' || table.verdictOn(node) === 'lost') lost.add(node.description.ip);
-      else if (node.health === 'up') running.add(node.description.ip);
+      const { ip, leaving, failingDisk } = node.description;
+      const wasStopped = leaving && !failingDisk;
+      if (node.health === 'failed' || (!wasStopped && table.verdictOn(node) === 'lost')) lost.add(ip);
+      else if (node.health === 'up') running.add(ip);
     }
     for (const host of running) lost.delete(host);
     for (const host of lost) if (host !== '' && !this.#lost.has(host)) this.#closeClientsOf(host);
