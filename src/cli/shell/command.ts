@@ -1,7 +1,7 @@
 /** The options of `kvasir cli`. The short ones are valkey-cli's. */
 
 import { setDefaultResultOrder } from 'node:dns';
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ToolError } from '../../client/errors.js';
 import { accessArguments, addAccessOptions, addServerOptions, expandUrl } from '../access.js';
 import { count, integer, positive, seconds } from '../arguments.js';
@@ -18,6 +18,11 @@ Examples:
   kvasir cli --delete --pattern 'session:*'
   kvasir cli -p 7000 -c --memkeys
 `;
+
+function onePattern(text: string, previous: string | undefined): string {
+  if (previous !== undefined) throw new InvalidArgumentError('Give only one pattern.');
+  return text;
+}
 
 export function addShellCommand(program: Command): void {
   const cli = program
@@ -115,9 +120,11 @@ export function addShellCommand(program: Command): void {
       }),
     )
     .optionsGroup('With --scan, --delete, --bigkeys, --memkeys or --hotkeys:')
-    .option('--pattern <glob>', 'only matching keys')
+    .option('--pattern <glob>', 'only matching keys', onePattern)
     .addOption(
-      new Option('--quoted-pattern <glob>', 'as --pattern, with quotes and escapes').conflicts('pattern'),
+      new Option('--quoted-pattern <glob>', 'as --pattern, with quotes and escapes')
+        .argParser(onePattern)
+        .conflicts('pattern'),
     )
     .option(
       '--count <n>',

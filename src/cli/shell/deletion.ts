@@ -3,12 +3,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { monotonicMs } from '../../base/clock.js';
 import { printable, startOf } from '../../base/printable.js';
 import { ReplyError } from '../../base/reply-reader.js';
+import { type Address, parseAddress } from '../../client/address.js';
 import type { Connection } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { openAddon } from '../../native/addon.js';
 import { readLine } from '../prompt.js';
 import { printLine } from './diagnostics/key-scan.js';
-import { hasFailed, Servers } from './diagnostics/servers.js';
+import { askHello, hasFailed, Servers } from './diagnostics/servers.js';
 import type { SessionSettings } from './session.js';
 import { readSlotOwners } from './slot-owners.js';
 
@@ -153,7 +154,7 @@ async function confirm(): Promise<boolean> {
 
 function explain({ code, message }: ReplyError): string {
   if (['MOVED', 'ASK', 'TRYAGAIN'].includes(code)) return `a slot is moving or has moved (${message})`;
-  return code === 'READONLY' ? `${message} Name its primary.` : message;
+  return code === 'READONLY' ? `it is a replica now (${message})` : message;
 }
 
 function groupBySlot(keys: readonly string[]): string[][] {
@@ -166,6 +167,14 @@ function groupBySlot(keys: readonly string[]): string[][] {
   return [...slots.values()];
 }
 
+/** The address to which a replica redirects, or null if it does not. */
+async function findPrimary(replica: Connection): Promise<Address | null> {
+  await replica.request(['CLIENT', 'CAPA', 'redirect']);
+  const reply = await replica.request(['SCAN', 0, 'COUNT', 1]);
+  const endpoint = reply instanceof ReplyError ? /^REDIRECT (\S+)$/.exec(reply.message)?.[1] : undefined;
+  return endpoint === undefined ? null : parseAddress(endpoint);
+}
+
 /** Returns false if the user declines. @throws ToolError */
 export function deleteKeys(session: SessionSettings, settings: DeletionSettings): Promise<boolean> {
   return Servers.use({ ...session, followRedirects: true }, async (servers) => {
@@ -173,7 +182,15 @@ export function deleteKeys(session: SessionSettings, settings: DeletionSettings)
     const failure = outcomes.find(hasFailed);
     if (failure !== undefined) throw new ToolError(`${failure.message}\nNothing was deleted.`);
     const primaries = outcomes as Connection[];
-    const where = primaries.length > 1 ? `${primaries.length} primaries` : primaries[0]!.name;
+    const first = primaries[0]!;
+    // A replica that lacks the keys would get no UNLINK to refuse, and the deletion would seem complete.
+    if (!servers.clustered && (await askHello(first, 'role')) === 'replica') {
+      const address = session.followRedirects ? await findPrimary(first) : null;
+      if (address !== null) return deleteKeys({ ...session, address, followRedirects: false }, settings);
+      if (settings.mode !== 'count')
+        throw new ToolError(`${first.name} is a replica. Name its primary.\nNothing was deleted.`);
+    }
+    const where = primaries.length > 1 ? `${primaries.length} primaries` : first.name;
     const scope = `matching "${printable(settings.pattern, '\\')}" in database ${session.database} of ${where}`;
     return new Deletion(primaries, servers.clustered, settings, scope).run();
   });

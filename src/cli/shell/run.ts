@@ -103,6 +103,11 @@ function checkOptions(options: ShellOptions, hasCommand: boolean): void {
       given('delete') && !(given('pattern', 'quotedPattern') && keyPattern(options) !== ''),
       "--delete needs a --pattern. To delete every key, give '*'.",
     ],
+    [
+      // Node, also as npx, has replaced the invalid bytes, so the pattern would match other keys.
+      given('delete') && (options.quotedPattern ?? options.pattern ?? '').includes('\ufffd'),
+      `The pattern is not UTF-8. Write its bytes as in --quoted-pattern '"caf\\xe9:*"'.`,
+    ],
     [given('pipeTimeout') && !options.pipe, '--pipe-timeout needs --pipe.'],
   ];
   for (const [violated, message] of rules) if (violated) throw new ToolError(message);

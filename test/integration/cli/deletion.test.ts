@@ -51,6 +51,22 @@ describe.each([
       stdout: expect.stringMatching(/^Found 0 keys.*\.\n$/),
     });
   });
+
+  test.skipIf(name === 'Valkey' && !valkey)(
+    'a replica is refused, or with -c leads to its primary',
+    async () => {
+      const [primary, replica] = await Promise.all([start(program), start(program)]);
+      await primary.client.send('CONFIG', 'SET', 'repl-diskless-sync-delay', 1000, 'shutdown-timeout', 0);
+      await replica.client.send('FLUSHALL');
+      await replica.client.send('REPLICAOF', '127.0.0.1', primary.port);
+      expect(await remove(replica.port, '--yes').finish()).toMatchObject(failure(/is a replica.*Nothing/s));
+      expect(await remove(replica.port, '--yes', '-c').finish()).toMatchObject({
+        code: 0,
+        stdout: expect.stringMatching(`^Deleted 1500 keys .*:${primary.port}:`),
+      });
+      expect(await primary.client.send('DBSIZE')).toBe(500);
+    },
+  );
 });
 
 test('options that are incomplete delete nothing, and -n chooses the database', async () => {
@@ -59,6 +75,10 @@ test('options that are incomplete delete nothing, and -n chooses the database', 
     expect(await cli(port, '--delete', '--yes', ...args).finish()).toMatchObject(
       failure(/needs a --pattern/),
     );
+  expect(await remove(port, '--yes', '--pattern', 'kept:*').finish()).toMatchObject(failure(/one pattern/));
+  expect(await cli(port, '--delete', '--yes', '--pattern', '[^\ufffd]*').finish()).toMatchObject(
+    failure(/not UTF-8/),
+  );
   expect(await remove(port, '--yes', 'old:2').finish()).toMatchObject(failure(/takes no command/));
   expect(await cli(port, '--dry-run', 'del', 'old:1').finish()).toMatchObject(failure(/need --delete/));
   expect(await remove(port, '--yes', '-n', 99).finish()).toMatchObject(failure(/out of range/));

@@ -128,7 +128,11 @@ export class Servers {
     const connection = await informant.connect();
     const reply = await connection.request(['CLUSTER', 'NODES']);
     if (reply instanceof ReplyError) {
-      if (!this.clustered && (NOT_A_CLUSTER.test(reply.message) || (await isStandalone(connection)))) return;
+      if (
+        !this.clustered &&
+        (NOT_A_CLUSTER.test(reply.message) || (await askHello(connection, 'mode')) === 'standalone')
+      )
+        return;
       throw new NodeError(informant.name, reply.message);
     }
     const lines = parseNodes(String(reply)).filter(holdsKeys);
@@ -146,10 +150,10 @@ export class Servers {
   }
 }
 
-/** Asks with HELLO, which every user may run. */
-async function isStandalone(connection: Connection): Promise<boolean> {
+/** A property in the reply of HELLO, which every user may run. Null if the server lacks the command. */
+export async function askHello(connection: Connection, name: 'mode' | 'role'): Promise<string | null> {
   const hello = await connection.request(['HELLO']);
-  return Array.isArray(hello) && hello[hello.indexOf('mode') + 1] === 'standalone';
+  return Array.isArray(hello) ? String(hello[hello.indexOf(name) + 1]) : null;
 }
 
 function holdsKeys(line: NodeLine): boolean {
