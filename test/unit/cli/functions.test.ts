@@ -141,6 +141,17 @@ it.each([
   expect(requests[1]).toEqual(['FUNCTION', 'LOAD', source]);
 });
 
+it('says where the shebang of a Lua file belongs', async () => {
+  expect(await functions('deploy', file('a.lua', '-- MIT\n#!lua name=a\n'))).toContain('very first line');
+  expect(requests).toEqual([]);
+});
+
+it('bundles the index file of a directory', async () => {
+  file('index.js', `server.registerFunction('indexed', () => 1);`);
+  await functions('deploy', folder);
+  expect(requests[1]![2]).toContain('indexed');
+});
+
 it('reports why the server rejected a library', async () => {
   const detail = await functions('deploy', file('a.js', `server.registerFunction('f-g', () => 1);`));
   expect(detail).toContain('Function names can only contain letters');
