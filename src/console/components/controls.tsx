@@ -11,12 +11,17 @@ interface ButtonProps {
 }
 
 export function Button({ onClick, primary, danger, disabled, children }: ButtonProps): VNode {
+  const click = (event: MouseEvent): void => {
+    // The second half of a double click can land on a confirmation that the first half has opened.
+    if (danger && event.detail > 1) event.preventDefault();
+    else onClick?.();
+  };
   return (
     <button
       type={onClick ? 'button' : 'submit'}
       class={`button${primary ? ' primary' : ''}${danger ? ' danger' : ''}`}
       disabled={disabled}
-      onClick={onClick}
+      onClick={click}
     >
       {children}
     </button>

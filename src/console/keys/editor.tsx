@@ -36,7 +36,7 @@ interface EditorProps {
 
 function EditForm({ name: chosen, loaded, onClose, onSaved }: EditorProps & { loaded: WholeElement }): VNode {
   // From here on, the digest tells whether the element is still the same.
-  const { shown, ...name } = chosen;
+  const { shown, shownDigest, ...name } = chosen;
   const [draft, setDraft] = useState(() => openDraft(loaded.bytes, name.type === 'ReJSON-RL'));
   /** The value that another client has stored meanwhile. Set when the user asks to see it. */
   const [newer, setNewer] = useState<WholeElement>();

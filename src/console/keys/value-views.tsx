@@ -125,7 +125,9 @@ function actionsOf(type: string, row: ValueRow, element: Bytes): Record<string, 
   const target = {
     type,
     element,
-    ...(type === 'list' || type === 'ReJSON-RL' ? { shown: row.values[0]!.bytes } : {}),
+    ...(type === 'list' || type === 'ReJSON-RL'
+      ? { shown: row.values[0]!.bytes, shownDigest: row.digest }
+      : {}),
   };
   return {
     Edit: { kind: 'edit', target },

@@ -196,6 +196,8 @@ export interface ValueRow {
   /** One value, or the fields and values of a stream entry in turn. */
   readonly values: Excerpt[];
   readonly ttlMs?: number | null;
+  /** Of the whole value, if it is truncated and the label is only its position. */
+  readonly digest?: string;
 }
 
 export interface SeriesPlot {
@@ -267,6 +269,8 @@ export interface ElementName {
   readonly element: Bytes | null;
   /** The excerpt of the element that the user has chosen. An index can come to name another element. */
   readonly shown?: Bytes;
+  /** The digest of its row, if that has one. */
+  readonly shownDigest?: string | undefined;
 }
 
 export interface WholeElement {

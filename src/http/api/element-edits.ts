@@ -1,5 +1,4 @@
 /** Reads, replaces, adds and removes one element of a key. */
-import { createHash } from 'node:crypto';
 import type { Argument, Connection } from '../../client/connection.js';
 import { HttpError } from '../errors.js';
 import type { Session } from '../session.js';
@@ -12,7 +11,7 @@ import {
 } from './contract.js';
 import { EDITORS, type Editor, type ElementAddress } from './elements.js';
 import type { Endpoint, Input } from './input.js';
-import { excerpt, openKey } from './keys.js';
+import { digestOf, excerpt, openKey } from './keys.js';
 import { KEY_MISSING, writeIfUnchanged } from './writes.js';
 
 const TOO_LARGE = `The console edits values of up to ${MAX_WHOLE_BYTES / 1024} KB. Use a client for this one.`;
@@ -23,10 +22,9 @@ const ELEMENT_MISSING = 'The element no longer exists.';
 interface Target extends ElementAddress {
   readonly type: string;
   readonly editor: Editor;
-  readonly shown: Bytes | null;
+  /** Whether these bytes are the element that the user has chosen. */
+  readonly wasShown: (bytes: Bytes) => boolean;
 }
-
-const digestOf = (bytes: Bytes): string => createHash('sha256').update(bytes, 'latin1').digest('hex');
 
 async function openTarget(session: Session, input: Input<ElementName>): Promise<Target> {
   const type = input.bytes('type');
@@ -34,7 +32,10 @@ async function openTarget(session: Session, input: Input<ElementName>): Promise<
   const key = input.requiredBytes('key');
   const element = input.has('element') ? input.bytes('element') : null;
   const shown = input.has('shown') ? input.bytes('shown') : null;
-  return { node: await openKey(session, key, input.number('db')), key, element, type, editor, shown };
+  const digest = input.bytes('shownDigest');
+  const wasShown = (bytes: Bytes): boolean =>
+    digest === '' ? shown === null || excerpt(bytes).bytes === shown : digestOf(bytes) === digest;
+  return { node: await openKey(session, key, input.number('db')), key, element, type, editor, wasShown };
 }
 
 async function requireType(node: Connection, key: Bytes, expected: string): Promise<void> {
@@ -48,7 +49,7 @@ async function readShown(target: Target): Promise<Bytes> {
   await requireType(target.node, target.key, target.type);
   const bytes = await target.editor.read(target);
   if (bytes === null) throw new HttpError(409, ELEMENT_MISSING);
-  if (target.shown !== null && excerpt(bytes).bytes !== target.shown) throw new HttpError(409, SHIFTED);
+  if (!target.wasShown(String(bytes))) throw new HttpError(409, SHIFTED);
   return String(bytes);
 }
 

@@ -2,7 +2,7 @@
 import type { Connection } from '../../client/connection.js';
 import { listOf } from '../replies.js';
 import type { Bytes, ValueRow } from './contract.js';
-import { excerpt } from './keys.js';
+import { positionRow } from './keys.js';
 
 const kindOf = async (node: Connection, key: Bytes): Promise<string> =>
   String(await node.ask(['JSON.TYPE', key]));
@@ -50,7 +50,7 @@ export async function jsonRows(
   return Promise.all(
     steps.map(async (step) => {
       const text = await jsonText(node, key, pathOf(step));
-      return { label: excerpt(step ?? '$'), values: [excerpt(text ?? '')] };
+      return positionRow(step ?? '$', text ?? '');
     }),
   );
 }

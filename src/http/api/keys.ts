@@ -1,12 +1,13 @@
 /** Lists databases and keys, in a cluster across all primaries. */
 
+import { createHash } from 'node:crypto';
 import { infoRows, parseInfo, protectedDatabases } from '../../base/info-text.js';
 import { startOf } from '../../base/printable.js';
 import type { Connection, Value } from '../../client/connection.js';
 import { HttpError } from '../errors.js';
 import { countOf, listOf } from '../replies.js';
 import { allOf, type Session } from '../session.js';
-import type { Bytes, Excerpt, KeySummary, NodeId } from './contract.js';
+import type { Bytes, Excerpt, KeySummary, NodeId, ValueRow } from './contract.js';
 import type { Endpoint } from './input.js';
 
 const PAGE_KEYS = 100;
@@ -18,6 +19,14 @@ const EXCERPT_BYTES = 16 * 1024;
 export function excerpt(value: Value | undefined): Excerpt {
   const bytes = String(value);
   return { bytes: startOf(bytes, EXCERPT_BYTES), length: bytes.length };
+}
+
+export const digestOf = (bytes: Bytes): string => createHash('sha256').update(bytes, 'latin1').digest('hex');
+
+/** A row whose label may come to name another value. Long values can have the same excerpt. */
+export function positionRow(label: Value, value: Bytes): ValueRow {
+  const row = { label: excerpt(label), values: [excerpt(value)] };
+  return value.length > EXCERPT_BYTES ? { ...row, digest: digestOf(value) } : row;
 }
 
 export async function openDatabase(session: Session, id: NodeId, db: number): Promise<Connection> {

@@ -6,7 +6,7 @@ import { countOf, listOf, pairsOf, recordOf } from '../replies.js';
 import { type Bytes, MAX_WHOLE_BYTES, type StreamGroups, type ValuePage } from './contract.js';
 import type { Endpoint } from './input.js';
 import { jsonLength, jsonRows, jsonText } from './json-values.js';
-import { excerpt, openKey } from './keys.js';
+import { excerpt, openKey, positionRow } from './keys.js';
 import { readSeries } from './series-values.js';
 import { readEstimates } from './sketch-values.js';
 
@@ -56,7 +56,7 @@ async function readString({ node, key, cursor, length }: PageRequest): Promise<R
 async function readList({ node, key, cursor, count, length }: PageRequest): Promise<Rows> {
   const start = offsetOf(cursor);
   const items = listOf(await node.ask(['LRANGE', key, start, start + count - 1]));
-  const rows = items.map((item, i) => ({ label: excerpt(start + i), values: [excerpt(item)] }));
+  const rows = items.map((item, i) => positionRow(start + i, String(item)));
   return { rows, next: nextOffset(start + count, length) };
 }
 

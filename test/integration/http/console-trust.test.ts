@@ -98,6 +98,35 @@ describe.skipIf(!hasBrowser)('console', () => {
     await see('has changed or moved');
   });
 
+  test('a double click confirms one command, and not the next one too', async () => {
+    const { page, click, run, input } = await start('Run', 'MSET a 1 b 2');
+    await input.fill('DEL a\nDEL b\nINCR c');
+    await click('Run');
+    await click('Run command');
+    await page.getByRole('dialog').getByText('DEL b').waitFor();
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+    await page.evaluate('new Promise(requestAnimationFrame)');
+    expect(await page.getByRole('dialog').getByText('DEL b').count()).toBe(1);
+    await click('Cancel');
+    expect(await run('MGET a b')).toEqual([null, '2']);
+  });
+
+  test('long elements that start alike are told apart', async () => {
+    const prefix = 'x'.repeat(20_000);
+    const { page, click, see, run, closed } = await start('Keys', `RPUSH l ${prefix}a`);
+    await click('list l');
+    await click('Remove');
+    await run(`LPUSH l ${prefix}b`);
+    await click('Remove element');
+    await see('has changed or moved');
+    await click('Cancel');
+    await page.getByRole('button', { name: 'Remove', exact: true }).nth(1).click();
+    await click('Remove element');
+    await closed();
+    expect(await run('LRANGE l 0 -1')).toEqual([`${prefix}b`]);
+  });
+
   test('an open key says that it has changed, or expired', async () => {
     const { click, see, run } = await start('Keys', 'SET k first');
     await click('string k');
