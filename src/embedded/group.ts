@@ -1,7 +1,9 @@
 /** createGroup(): a throwaway group of embedded servers, for tests. */
+
 import { parseInfo } from '../base/info-text.js';
 import type { CommandReply } from '../base/reply-reader.js';
 import { type GroupState, isComplete, parseGroup } from '../client/cluster/group.js';
+import { STORE_CALL } from './calls/store.js';
 import { closedError } from './errors.js';
 import { checkOptions, FILE_OPTIONS, invalidArgument } from './options.js';
 import { EmbeddedServer } from './server.js';
@@ -73,6 +75,11 @@ export class EmbeddedGroup {
   /** As EmbeddedServer.call() on the primary. */
   async call<Reply = CommandReply>(command: string, ...args: CommandArgument[]): Promise<Reply> {
     return (await this.primary()).call<Reply>(command, ...args);
+  }
+
+  /** Not public: see StoreHost. */
+  async [STORE_CALL](command: string, args: CommandArgument[]): Promise<unknown> {
+    return (await this.primary())[STORE_CALL](command, args);
   }
 
   /** Closes every node and discards the data. */

@@ -57,6 +57,8 @@ export interface Instance {
   stop(save: boolean): Promise<void>;
   /** Opens a connection for call(). */
   connect(onNews: () => void): Channel;
+  /** Opens a further connection, and returns its descriptor. */
+  connectSocket(): Promise<number>;
   /** @throws ServerError unless the server is serving on the caller's thread. */
   callers(): Callers;
   readonly ask: AskKit;
@@ -171,7 +173,6 @@ export class LocalInstance implements Instance {
     return makeCallers(this.#server.native);
   }
 
-  /** Opens a connection for the call() of another thread, and returns its descriptor. */
   async connectSocket(): Promise<number> {
     if (this.#server.ended) throw closedError();
     return checkDescriptor(this.#server.native.reactor.connectLocal(), 'socketpair');

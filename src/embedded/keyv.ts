@@ -1,5 +1,6 @@
 /** `kvasir/keyv`: a store for Keyv 5 and 6, and so for cache-manager and NestJS. It does not import Keyv. */
 import { EventEmitter } from 'node:events';
+import { STORE_CALL, type StoreHost } from './calls/store.js';
 import type { CommandArgument } from './types.js';
 
 const SCAN_COUNT = 1000;
@@ -18,14 +19,15 @@ export class KeyvKvasir extends EventEmitter {
   namespace: string | undefined = undefined;
   /** Keyv 5 offers iterator() only for the dialects that it knows. */
   readonly opts = { dialect: 'valkey', url: '' };
-  readonly #server: CommandTarget;
+  readonly #server: StoreHost;
   #isKeyv6 = false;
 
   constructor(server: CommandTarget) {
     super();
-    if (typeof server?.call !== 'function' || typeof server === 'function')
+    // A cluster has call() too, but clear() and iterator() would see one shard.
+    if (typeof server !== 'object' || server === null || !(STORE_CALL in server))
       throw new TypeError('KeyvKvasir takes the result of createServer() or createGroup().');
-    this.#server = server;
+    this.#server = server as StoreHost;
   }
 
   /** Only Keyv 6 reads this. Without capabilities, it passes times to live as Keyv 5 does. */
@@ -35,7 +37,7 @@ export class KeyvKvasir extends EventEmitter {
   }
 
   async get<Value = string>(key: string): Promise<Value | undefined> {
-    return (await this.#server.call<Value | null>('GET', this.#prefix + key)) ?? undefined;
+    return (await this.#call<Value | null>('GET', this.#prefix + key)) ?? undefined;
   }
 
   async getMany<Value = string>(keys: string[]): Promise<(Value | undefined)[]> {
@@ -48,7 +50,7 @@ export class KeyvKvasir extends EventEmitter {
       await this.delete(key);
     } else {
       const expiry = ttl && ttl <= Number.MAX_SAFE_INTEGER ? ['PX', Math.ceil(ttl)] : [];
-      await this.#server.call('SET', this.#prefix + key, value as CommandArgument, ...expiry);
+      await this.#call('SET', this.#prefix + key, value as CommandArgument, ...expiry);
     }
     return true;
   }
@@ -59,7 +61,7 @@ export class KeyvKvasir extends EventEmitter {
   }
 
   async has(key: string): Promise<boolean> {
-    return (await this.#server.call('EXISTS', this.#prefix + key)) === 1;
+    return (await this.#call('EXISTS', this.#prefix + key)) === 1;
   }
 
   async hasMany(keys: string[]): Promise<boolean[]> {
@@ -67,7 +69,7 @@ export class KeyvKvasir extends EventEmitter {
   }
 
   async delete(key: string): Promise<boolean> {
-    return (await this.#server.call('UNLINK', this.#prefix + key)) === 1;
+    return (await this.#call('UNLINK', this.#prefix + key)) === 1;
   }
 
   /** Resolves to whether each key existed; for Keyv 5, to whether any did. */
@@ -78,7 +80,7 @@ export class KeyvKvasir extends EventEmitter {
   }
 
   async clear(): Promise<void> {
-    for await (const names of this.#scan(this.#prefix)) await this.#server.call('UNLINK', ...names);
+    for await (const names of this.#scan(this.#prefix)) await this.#call('UNLINK', ...names);
   }
 
   async *iterator<Value = string>(): AsyncGenerator<[string, Awaited<Value>], void> {
@@ -86,13 +88,17 @@ export class KeyvKvasir extends EventEmitter {
     // SCAN may repeat a key.
     const seen = new Set<string>();
     for await (const names of this.#scan(prefix)) {
-      const values = await this.#server.call<(Awaited<Value> | null)[]>('MGET', ...names);
+      const values = await this.#call<(Awaited<Value> | null)[]>('MGET', ...names);
       for (const [i, name] of names.entries()) {
         if (values[i] === null || seen.has(name)) continue;
         seen.add(name);
         yield [name.slice(prefix.length), values[i]!];
       }
     }
+  }
+
+  #call<Reply>(command: string, ...args: CommandArgument[]): Promise<Reply> {
+    return this.#server[STORE_CALL](command, args) as Promise<Reply>;
   }
 
   /** No prefix begins with another, and none has a special character of a glob pattern. */
@@ -105,7 +111,7 @@ export class KeyvKvasir extends EventEmitter {
     let cursor = '0';
     do {
       const options = ['MATCH', `${prefix}*`, 'COUNT', SCAN_COUNT];
-      const [next, names] = await this.#server.call<[string, string[]]>('SCAN', cursor, ...options);
+      const [next, names] = await this.#call<[string, string[]]>('SCAN', cursor, ...options);
       if (names.length > 0) yield names;
       cursor = next;
     } while (cursor !== '0');

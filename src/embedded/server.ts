@@ -11,8 +11,10 @@ import { ServerError } from '../base/server-error.js';
 import { PrivateDirectory } from '../config/directory.js';
 import { openAddon } from '../native/addon.js';
 import { FOREIGN_RUNTIME } from '../native/load.js';
+import { SocketChannel } from './calls/channels.js';
 import { LocalClient } from './calls/client.js';
 import { checkCommand, encodeCommand, encodeTransaction, toWord, toWords } from './calls/requests.js';
+import { STORE_CALL } from './calls/store.js';
 import type { Callers } from './calls/synchronous.js';
 import { closedError } from './errors.js';
 import { type Endpoint, type Instance, LocalInstance } from './instance.js';
@@ -43,6 +45,9 @@ import { WorkerInstance } from './worker-instance.js';
 
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
+/** Whose requests a connection carries: those of call() and multi(), or those of the Keyv stores. */
+type ClientOwner = 'call' | 'store';
+
 /** The state between a listen() and the end of that server. */
 interface Run {
   readonly instance: Instance;
@@ -53,7 +58,7 @@ interface Run {
   readonly keepAlive: NodeJS.Timeout;
   /** listen() has succeeded. */
   listened?: boolean;
-  client?: LocalClient;
+  readonly clients: Partial<Record<ClientOwner, LocalClient>>;
   callers?: Callers;
   readonly scratch: string;
   frozen?: boolean;
@@ -193,12 +198,12 @@ export class EmbeddedServer extends EventEmitter<{
    * `Reply` is the type that you expect, and is not checked.
    */
   call<Reply = CommandReply>(command: string, ...args: CommandArgument[]): Promise<Reply> {
-    return this.#call(command, args, false) as Promise<Reply>;
+    return this.#call('call', command, args, false) as Promise<Reply>;
   }
 
   /** As call(), with bulk strings as Buffers. */
   callBuffer<Reply = CommandReply<Buffer>>(command: string, ...args: CommandArgument[]): Promise<Reply> {
-    return this.#call(command, args, true) as Promise<Reply>;
+    return this.#call('call', command, args, true) as Promise<Reply>;
   }
 
   /**
@@ -229,30 +234,40 @@ export class EmbeddedServer extends EventEmitter<{
    */
   async multi<Replies extends unknown[] = CommandReply[]>(commands: readonly Command[]): Promise<Replies> {
     const requests = encodeTransaction(commands);
-    return (await this.#client().transact(requests)) as Replies;
+    return (await this.#client('call').transact(requests)) as Replies;
   }
 
-  #call(command: string, args: unknown[], asBuffers: boolean): Promise<unknown> {
+  /** Not public: see StoreHost. */
+  [STORE_CALL](command: string, args: CommandArgument[]): Promise<unknown> {
+    return this.#call('store', command, args, false);
+  }
+
+  #call(owner: ClientOwner, command: string, args: unknown[], asBuffers: boolean): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const name = toWord(command, 1, 'call');
       toWords(args, 'call');
       const notable = checkCommand(name, args[0], 'call');
-      const client = this.#client();
+      const client = this.#client(owner);
       client.send(encodeCommand(name, args), asBuffers, resolve, reject);
       if (notable !== '') client.noteCommand(notable, args.length);
     });
   }
 
-  #client(): LocalClient {
+  #client(owner: ClientOwner): LocalClient {
     const run = this.#run;
     if (run === undefined) throw closedError();
-    if (run.client?.isUsable()) return run.client;
-    run.client = new LocalClient({
+    const client = run.clients[owner];
+    if (client?.isUsable()) return client;
+    run.clients[owner] = new LocalClient({
       started: run.instance.endpoint === undefined ? run.started : undefined,
-      connect: (onNews) => run.instance.connect(onNews),
+      // A server has only one pipe.
+      connect: (onNews) =>
+        owner === 'call'
+          ? run.instance.connect(onNews)
+          : new SocketChannel(run.instance.connectSocket(), onNews),
       onBusy: (isBusy) => this.#countOperations(isBusy ? 1 : -1),
     });
-    return run.client;
+    return run.clients[owner];
   }
 
   #callers(): Callers {
@@ -285,7 +300,7 @@ export class EmbeddedServer extends EventEmitter<{
       throw invalidArgument('reset(): expected a snapshot of this server, or no argument.');
     await this.#finishCommands();
     // The next calls get connections without a selected database, a transaction or a blocked command.
-    this.#run?.client?.close();
+    for (const client of clientsOf(this.#run)) client.close();
     this.#run?.callers?.reset();
     const follows = snapshot === undefined && this.#clock.setting.mode === 'following';
     const clock: ClockSetting = follows ? { mode: 'following', ms: 0 } : { ...saved.clock };
@@ -355,10 +370,11 @@ export class EmbeddedServer extends EventEmitter<{
     const run: Run = {
       instance,
       scratch,
+      clients: {},
       started: instance.start(),
       keepAlive: setInterval(() => {}, LONGEST_TIMER_MS),
       ended: instance.stopped.then(async (error) => {
-        await run.client?.settled();
+        await Promise.all(clientsOf(run).map((client) => client.settled()));
         // A restart that could not listen may be tried again.
         if (resumes && !run.listened && run.closing === undefined) this.#remains = scratch;
         if (scratch !== this.#remains) removeScratch(scratch);
@@ -385,11 +401,13 @@ export class EmbeddedServer extends EventEmitter<{
   }
 
   /** Avoids needless awaits, because programs call close() in an 'exit' listener or just before process.exit(). */
-  async #stop({ client, instance, started, listened, ended }: Run, save: boolean): Promise<void> {
+  async #stop(run: Run, save: boolean): Promise<void> {
+    const { instance, started, listened, ended } = run;
+    const clients = clientsOf(run);
     // Let a pending start finish. The exception is a start that may be loading data files: it can take long,
     // so stop() interrupts it.
     if (!listened && !this.#usesFiles) await Promise.allSettled([started]);
-    if (client !== undefined && this.#operations > 0) await client.drain();
+    if (clients.length > 0 && this.#operations > 0) await drain(clients);
     await instance.stop(save);
     await ended;
   }
@@ -401,7 +419,7 @@ export class EmbeddedServer extends EventEmitter<{
   };
 
   async #finishCommands(): Promise<void> {
-    if (this.#operations > 0) await this.#run?.client?.drain();
+    if (this.#operations > 0) await drain(clientsOf(this.#run));
     await afterSentCommands();
     // An HTTP request takes more iterations, because it connects and logs in first.
     if (this.#run?.instance.endpoint?.rest !== undefined) await this.#clock.settle();
@@ -490,6 +508,14 @@ export class EmbeddedServer extends EventEmitter<{
     if (this.#referenced || this.#operations > 0) this.#run?.keepAlive.ref();
     else this.#run?.keepAlive.unref();
   }
+}
+
+function clientsOf(run: Run | undefined): LocalClient[] {
+  return Object.values(run?.clients ?? {});
+}
+
+async function drain(clients: readonly LocalClient[]): Promise<void> {
+  await Promise.all(clients.map((client) => client.drain()));
 }
 
 function toListenOptions(where: ListenOptions | number, secondArgument?: string): ListenOptions {

@@ -64,7 +64,11 @@ export class WorkerInstance implements Instance {
   }
 
   connect(onNews: () => void): Channel {
-    return new SocketChannel(this.#request({ method: 'connectSocket' }) as Promise<number>, onNews);
+    return new SocketChannel(this.connectSocket(), onNews);
+  }
+
+  connectSocket(): Promise<number> {
+    return this.#request({ method: 'connectSocket' }) as Promise<number>;
   }
 
   callers(): never {

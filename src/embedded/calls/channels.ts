@@ -1,4 +1,4 @@
-/** The two ways in which the requests of call() reach a server: a pipe on the same thread, or a socket pair to a worker. */
+/** The two ways in which the requests of call() reach a server: its pipe, or a socket pair for a worker or a Keyv store. */
 import { Socket, type SocketConstructorOpts } from 'node:net';
 import { useRealTicks } from '../../base/real-ticks.js';
 import { ReplyError } from '../../base/reply-reader.js';
