@@ -513,9 +513,15 @@ export class Server implements ServerContext {
       native,
       jobs: this.#snapshots,
       rewriting: () => this.aof.rewriting,
-      // A replica's AOF lags only during a full sync, which a restart repeats.
-      aofState: () =>
-        aofState(config, this.aof.hasBase || (config.bool('appendonly') && this.replication.following)),
+      aofState: () => {
+        // The snapshot has the writes of this turn, so the AOF's mark must cover them. The turn's end handles a failure.
+        if (this.aof.hasBase) native.aof.flush();
+        // A replica's AOF lags only during a full sync, which a restart repeats.
+        return aofState(
+          config,
+          this.aof.hasBase || (config.bool('appendonly') && this.replication.following),
+        );
+      },
       history: () => {
         const own = () =>
           this.cluster === null ? this.replication.fields() : this.cluster.dataFiles.filePosition();
