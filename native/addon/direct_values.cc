@@ -238,8 +238,11 @@ napi_value ReplyConverter::buffer(Slice bytes) {
 napi_value ReplyConverter::integer(int64_t n) {
   napi_value value = nullptr;
   const bool is_safe = n >= -kMaxSafeInteger && n <= kMaxSafeInteger;
-  check_status(env_,
-               is_safe ? napi_create_int64(env_, n, &value) : napi_create_bigint_int64(env_, n, &value));
+  if (is_safe) {
+    check_status(env_, napi_create_int64(env_, n, &value));
+  } else {
+    check_status(env_, napi_create_bigint_int64(env_, n, &value));
+  }
   return value;
 }
 

@@ -138,7 +138,7 @@ void ServerObject::report_pipe_news() {
   napi_value receiver = Env().Undefined();
   // It fails only if JavaScript cannot run at all.
   if (napi_call_function(Env(), receiver, on_pipe_news_.Value(), 0, nullptr, nullptr) != napi_ok)
-    napi_get_and_clear_last_exception(Env(), &receiver);
+    Env().GetAndClearPendingException();
 }
 
 Napi::Value ServerObject::close_direct_clients(const Napi::CallbackInfo& info) {

@@ -18,6 +18,7 @@ const ALLOWED: Record<string, string> = {
   'clock.h': 'definition',
   'process.cc': 'the clock of a test',
   'fake-date.ts': 'the clock of a test',
+  'direct_clients.cc': 'the end of the millisecond of a cached reading, for key expiry',
   'core.h': 'cached reading',
   'monitors.cc': 'MONITOR timestamp',
   'server.cc': 'TIME',

@@ -44,7 +44,11 @@ function start(keys: string[] = []) {
   );
   const config = new Config();
   config.assign('bind', '127.0.0.1');
-  const rules = { keys: () => ({ keys, allowsNone: keys.length === 0 }), warn: vi.fn() };
+  const rules = {
+    keys: () => ({ keys, allowsNone: keys.length === 0 }),
+    isProtected: () => false,
+    warn: vi.fn(),
+  };
   const sockets = new BusSockets(
     links,
     vi.fn(),

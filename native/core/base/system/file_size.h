@@ -18,4 +18,10 @@ inline std::optional<uint64_t> regular_file_size(int fd) {
   return st.st_size;
 }
 
+// Not stat(), for the same reason.
+inline bool is_socket_file(const char* path) {
+  struct stat st {};
+  return syscall(SYS_newfstatat, AT_FDCWD, path, &st, 0) == 0 && S_ISSOCK(st.st_mode);
+}
+
 }  // namespace kvasir

@@ -13,6 +13,7 @@
 #include <cstring>
 #include <optional>
 
+#include "base/system/file_size.h"
 #include "net/sockets/address.h"
 #include "net/sockets/socket.h"
 
@@ -34,8 +35,7 @@ ListenResult failed(int fd, std::string what, int error_number = errno) {
 
 // Whether the path is a socket on which nothing listens, as a crash leaves it.
 bool is_abandoned_socket(const sockaddr_un& address) {
-  struct stat file {};
-  if (::stat(address.sun_path, &file) != 0 || !S_ISSOCK(file.st_mode)) return false;
+  if (!is_socket_file(address.sun_path)) return false;
   const Socket probe(socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   return connect(probe.fd(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 &&
          errno == ECONNREFUSED;

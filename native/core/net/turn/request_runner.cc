@@ -501,8 +501,8 @@ bool RequestRunner::run_saved(Connection& c) {
 // How many saved requests must run without a gap: if the first is a read, those up to the last write that
 // depends on a read.
 size_t RequestRunner::count_inseparable(const Connection& c) const {
-  // Longer pipelines arrive in several packets anyway, and each resumed read pays for this search.
-  constexpr size_t kMaxLookahead = 16;
+  // Each resumed read pays for this search.
+  constexpr size_t kMaxLookahead = 64;
   RequestKeys used;
   size_t seen = 0, count = 1;
   for (auto saved = c.saved.begin(); saved != c.saved.end() && seen < kMaxLookahead; ++saved) {
