@@ -26,11 +26,26 @@ export interface BusProtectionDependencies extends Pick<NodeDependencies, 'confi
 export class BusProtection implements BusAccessRules {
   /** The passwords that ACL SETUSER has added for the users of the bus, newest first. */
   #given: readonly string[] = [];
+  #lastUsable: { readonly keys: BusKeys; hasWarned: boolean } | null = null;
 
   constructor(private readonly deps: BusProtectionDependencies) {}
 
-  /** With TLS, the certificates admit the nodes. */
+  /** A change of users that leaves the node nothing to prove must not cut it off, so the last keys then stay. */
   keys(): BusKeys {
+    const keys = this.#currentKeys();
+    if (keys.keys.length > 0 || keys.allowsNone) this.#lastUsable = { keys, hasWarned: false };
+    else if (this.#lastUsable?.hasWarned === false) {
+      this.#lastUsable.hasWarned = true;
+      this.deps.log.warning(
+        'The users now give this node no password for the cluster bus. It keeps its previous rules until it stops, ' +
+          'and cannot start again without primaryauth or cluster-bus-password.',
+      );
+    }
+    return this.#lastUsable?.keys ?? keys;
+  }
+
+  /** With TLS, the certificates admit the nodes. */
+  #currentKeys(): BusKeys {
     const { config } = this.deps;
     return config.bool('tls-cluster')
       ? configuredKeys(config)

@@ -100,7 +100,7 @@ export interface SaveFileOptions {
   slotImports?: readonly SlotImportRecord[];
   /** RDB only: slots in a key-by-key migration (native/core/persist/rdb/load_types.h). */
   openSlots?: string;
-  /** RDB only: the state of the AOF beside the file (src/server/newest-data.ts). */
+  /** RDB only: the state of the AOF beside the file (src/server/found-aof.ts). */
   aofState?: string;
 }
 

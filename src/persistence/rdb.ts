@@ -52,6 +52,8 @@ export interface RdbDependencies extends RdbLoaderDependencies {
   rewriting: () => boolean;
   /** For SaveFileOptions.aofState. */
   aofState: () => string;
+  /** The same for the base of an AOF. */
+  baseState: () => string | undefined;
 }
 
 /** Statistics for INFO persistence. Times are in seconds, or -1. */
@@ -482,7 +484,16 @@ export class Rdb {
     const { config, slots } = this.#deps;
     const incrementalFsync = config.bool('aof-rewrite-incremental-fsync');
     const cpus = parseCpuList(config.str('aof-rewrite-cpulist') ?? '') ?? undefined;
-    return { aofBase: true, keepCache: false, incrementalFsync, cpus, commands, ...slots.fields(false) };
+    const aofState = this.#deps.baseState();
+    return {
+      ...(aofState && { aofState }),
+      aofBase: true,
+      keepCache: false,
+      incrementalFsync,
+      cpus,
+      commands,
+      ...slots.fields(false),
+    };
   }
 
   #checkBaseResult(failure: SaveFailure | null | undefined): boolean {

@@ -41,6 +41,7 @@ import { Backup } from './backup.js';
 import { startCompression } from './compression.js';
 import type { ServerSetup } from './configure.js';
 import { disownData } from './former-member.js';
+import { aofState, ownerRecord } from './found-aof.js';
 import { seedHashes } from './hash-seed.js';
 import type { ServerHost } from './host.js';
 import { HostLimits } from './host-limits.js';
@@ -48,7 +49,7 @@ import { endAbandonedImportMode } from './import-mode.js';
 import { closeListeners, openClusterBus, openListeners } from './listen.js';
 import { Loop } from './loop.js';
 import { followConfig, pushIoThreads } from './native-settings.js';
-import { aofState, checkDataFiles, findRivalSnapshot } from './newest-data.js';
+import { checkDataFiles, findRivalSnapshot } from './newest-data.js';
 import { disableJavaScriptOnceOpen } from './open-server.js';
 import { lockRdbFile } from './rdb-lock.js';
 import { Shutdown } from './shutdown.js';
@@ -313,7 +314,10 @@ export class Server implements ServerContext {
     if (!this.config.bool('appendonly')) await loadRdb();
     // A replica's RDB file may be one that its primary sent, and that the AOF was about to adopt.
     const isReplica = this.node?.isReplica || this.config.value('replicaof') !== null;
-    const rival = this.config.bool('appendonly') && !isReplica ? findRivalSnapshot(this.config) : null;
+    const rival =
+      this.config.bool('appendonly') && !isReplica
+        ? findRivalSnapshot(this.config, !this.#host.ownsProcess)
+        : null;
     await this.aof.start(loadRdb, rival, aofSections);
   }
 
@@ -513,6 +517,7 @@ export class Server implements ServerContext {
       native,
       jobs: this.#snapshots,
       rewriting: () => this.aof.rewriting,
+      baseState: () => (this.#host.ownsProcess ? undefined : ownerRecord(config)),
       aofState: () => {
         // The snapshot has the writes of this turn, so the AOF's mark must cover them. The turn's end handles a failure.
         if (this.aof.hasBase) native.aof.flush();

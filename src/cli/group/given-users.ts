@@ -33,6 +33,13 @@ export function commandsForDroppedUsers(before: readonly string[], now: readonly
     .map((name) => (name === 'default' ? ['ACL', 'SETUSER', name, ...standard] : ['ACL', 'DELUSER', name]));
 }
 
+async function withoutProtectedMode(connection: Connection, command: readonly string[]): Promise<void> {
+  const [, mode] = (await connection.ask(['CONFIG', 'GET', 'protected-mode'])) as [string, string];
+  await connection.ask(['CONFIG', 'SET', 'protected-mode', 'no']);
+  await connection.ask(command);
+  await connection.ask(['CONFIG', 'SET', 'protected-mode', mode]);
+}
+
 /** Runs the commands of `undo`, and then applies the configuration lines. @throws NodeError */
 export async function applyGivenUsers(
   { address, access }: Endpoint,
@@ -44,11 +51,11 @@ export async function applyGivenUsers(
   );
   const connection = await Connection.open(address, access);
   try {
-    // Protected mode forbids sharing a default user without a password, for the sake of nodes on other hosts.
-    const [, protectedMode] = (await connection.ask(['CONFIG', 'GET', 'protected-mode'])) as [string, string];
-    if (isLoopback(address.host)) await connection.ask(['CONFIG', 'SET', 'protected-mode', 'no']);
-    for (const command of [...undo, ...ordered.map(commandFor)]) await connection.ask(command);
-    await connection.ask(['CONFIG', 'SET', 'protected-mode', protectedMode]);
+    for (const command of [...undo, ...ordered.map(commandFor)]) {
+      // Protected mode forbids sharing a default user without a password, for the sake of nodes on other hosts.
+      const mayBeRefused = command[2] === 'default' && command.includes('nopass') && isLoopback(address.host);
+      await (mayBeRefused ? withoutProtectedMode(connection, command) : connection.ask(command));
+    }
   } finally {
     connection.close();
   }

@@ -137,6 +137,19 @@ test('a container with KVASIR_BUS_PASSWORD starts on a nodes.conf that does not 
   await node.printed('Ready to accept connections');
 });
 
+test('a node whose default user is turned off keeps its key, and says what a restart needs', async () => {
+  const member = await start(...PASSWORD);
+  await member.client.pipeline([
+    ['ACL', 'SETUSER', 'default', 'off'],
+    ['CLUSTER', 'SAVECONFIG'],
+  ]);
+  await member.server.logged(/cannot start again without primaryauth/);
+  const other = await start(...PASSWORD);
+  await meet(other, member);
+  await waitUntilAllKnown([member, other]);
+  expect(nodesConf(member)).toContain(' busPassword 1');
+});
+
 test('a node refuses to start if it would be cut off, and each remedy works', async () => {
   const line = (id: string, ip: string, flags: string) =>
     `${id.repeat(40)} ${ip}:1@1 ${flags} - 0 0 0 connected\n`;

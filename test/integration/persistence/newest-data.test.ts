@@ -145,14 +145,16 @@ describe('a newer snapshot without a record', () => {
     },
   );
 
-  test('is older than an AOF that began later, whichever was copied last', async () => {
+  test('that is older than the AOF counts only once it has been copied in', async () => {
     const dir = temporaryDirectory();
     await run(dir, OFF, ['SET order old']);
     await run(dir, ON, ['SET order new'], { save: false });
     dropRecord(dir);
     backdate(join(dir, 'dump.rdb'), 100);
-    ageAof(dir);
-    expect(await run(dir, IMPLIED)).toBe('new');
+    utimesSync(join(dir, 'dump.rdb'), 1e9, 1e9);
+    expect(await run(dir, IMPLIED, [], { save: false })).toBe('new');
+    utimesSync(join(dir, 'dump.rdb'), 4e9, 4e9);
+    await expectRefusal(dir, IMPLIED, 'has other data');
   });
 
   test('stops an abandoned AOF that was copied last', async () => {
@@ -219,13 +221,28 @@ test('an AOF that is named after its snapshot is not passed over', async () => {
   await expectRefusal(dir, options, 'with the AOF off');
 });
 
+/** Writes an AOF of the usual name that does not name its server, as release 0.8 does. */
+async function crashStandalone(dir: string, dbfilename: string) {
+  const server = await KvasirProcess.start(dir, ['--dbfilename', dbfilename, '--appendonly', 'yes']);
+  await (await server.connect()).pipeline([['SAVE'], ['SET', 'order', 'new']]);
+  await server.kill();
+}
+
 test('an embedded server does not begin a second AOF beside one of the usual name that may be its own', async () => {
   const [dir, options] = [temporaryDirectory(), { dbfilename: 'app.rdb' }];
-  await run(dir, { ...options, appendfilename: 'appendonly.aof' }, ['SAVE', 'SET order new'], {
-    save: false,
-  });
+  await crashStandalone(dir, 'app.rdb');
   await expect(run(dir, options)).rejects.toThrow("If it is this server's, set appendonly yes");
   expect(await run(dir, { ...options, ...ON })).toBe('new');
+});
+
+test("an embedded server does not load another's AOF of the usual name", async () => {
+  const [dir, other] = [temporaryDirectory(), { dbfilename: 'b.rdb', ...ON }];
+  await run(dir, OFF, ['SET order mine']);
+  await crashStandalone(dir, 'b.rdb');
+  await expectRefusal(dir, IMPLIED, 'has other data');
+  const fresh = temporaryDirectory();
+  await run(fresh, IMPLIED, ['SET order mine'], { save: false });
+  expect([await run(fresh, other), await run(fresh, IMPLIED)]).toEqual([null, 'mine']);
 });
 
 test('a snapshot whose keys have expired does not stop the second start', async () => {
