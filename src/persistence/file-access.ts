@@ -1,5 +1,6 @@
 /** Gives a data file the owner, group, mode and POSIX ACL of the file that it replaces. */
 import { chmodSync, closeSync, constants, fstatSync, openSync, statSync } from 'node:fs';
+import { errorCode } from '../base/errno.js';
 import { copyAccess } from '../base/text-file.js';
 import { openAddon } from '../native/addon.js';
 
@@ -34,6 +35,6 @@ function ignoringErrors(step: () => unknown): void {
   try {
     step();
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
+    if (errorCode(error) === undefined) throw error;
   }
 }

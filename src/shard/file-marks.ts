@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
+import { errorCode } from '../base/errno.js';
 import type { AofPaths } from '../persistence/aof-store.js';
 import type { FileMark } from './copy.js';
 
@@ -33,7 +34,7 @@ function unlessUnreadable<T>(read: () => T): T | null {
   try {
     return read();
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
+    if (errorCode(error) === undefined) throw error;
     return null;
   }
 }
