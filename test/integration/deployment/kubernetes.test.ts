@@ -111,7 +111,11 @@ async function primaryOf(cluster: Kubernetes, replica: number): Promise<number> 
 
 test.each([
   ['as shipped', 'cluster', []],
-  ['with TLS, and without durable-replication', 'tls', ['--durable-replication', 'no']],
+  [
+    'with TLS, and without durable-replication',
+    'tls',
+    ['--durable-replication', 'no', '--shared-users', 'no'],
+  ],
 ] as const)('a rolling update loses and refuses no write, %s', async (_name, folder, parameters) => {
   const { cluster, application } = await install(folder, ...parameters);
   let handovers = 0;

@@ -11,7 +11,7 @@ import { RespClient } from '../../support/resp-client.js';
 import { WAIT_MS } from '../../support/timeouts.js';
 
 type Options = Record<string, string>;
-const RDB = { save: '3600 1' };
+const RDB = { save: '3600 1', appendonly: 'no' };
 const AOF = { appendonly: 'yes' };
 
 describe.each(ENTRY_POINTS)('%s', (entryPoint, launchServer) => {
