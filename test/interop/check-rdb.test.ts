@@ -18,6 +18,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { VALKEY_ASSETS } from '../../scripts/peers.js';
+import { hex } from '../../src/base/printable.js';
 import { openAddon } from '../../src/native/addon.js';
 import { checkRdb } from '../../src/persistence/check-rdb.js';
 import { dataset, send } from '../support/dataset.js';
@@ -165,6 +166,9 @@ describe.skipIf(binary === undefined)('check-rdb and valkey-check-rdb', () => {
       expect(a.code).toBe(1);
       // valkey-check-rdb crashes on some of these, and hangs on others.
       if (b.code === null || /crash/.test(b.output)) continue;
+      // Valkey prints the control characters of a name as they are. Its newlines look like the ends of lines.
+      b.output = b.output.replace(/[^\n -~\x80-\xff]/g, (char) => `\\x${hex(char)}`);
+      a.output = a.output.replaceAll('\\x0a', '\n');
       if (JSON.stringify(a) !== JSON.stringify(b)) different.push(`bit ${at}:\n${a.output}\n-\n${b.output}`);
     }
     expect(different).toEqual([]);
