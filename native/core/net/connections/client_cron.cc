@@ -15,9 +15,11 @@ void adjust_buffers(Core& core, Connection& c) {
                          c.limited_output() + c.unsent_log());
 }
 
-// An application on the server's thread may have kept it from reading a request.
+// An application on the server's thread may have kept it from reading a request. Input does not count if the
+// next turn may leave it unread too, because the connection would then never time out.
 bool has_unread_request(const Connection& c) {
-  return !c.flags.close_after_reply && (!c.buffered.empty() || unread_bytes(c.socket.fd()) > 0);
+  if (c.flags.close_after_reply || c.handshaking || c.writing) return false;
+  return !c.buffered.empty() || unread_bytes(c.socket.fd()) > 0;
 }
 
 }  // namespace
