@@ -54,7 +54,11 @@ export function placeOf(snapshot: string, aof: FoundAof): 'end' | 'within' | 'be
   const { aofState: recorded, created } = openAddon().readRdbOrigin(snapshot);
   const [, mark, baseMark] = recorded.split(' ');
   if (mark === markOf(aof.paths)) return 'end';
-  if (baseMark === markOf(aof.paths.slice(0, 1))) return 'within';
+  const base = markOf(aof.paths.slice(0, 1));
+  if (baseMark === base) return 'within';
+  // A restore from a backup installs one file as both the snapshot and the base.
+  if (base !== 'none' && markOf([snapshot]) === base)
+    return aof.paths.slice(1).every((path) => sizeOf(path) === 0) ? 'end' : 'within';
   const baseCreated = openAddon().readRdbOrigin(aof.paths[0] ?? '').created;
   if (created === 0 || baseCreated === 0 || created === baseCreated) return 'unknown';
   return created < baseCreated ? 'before' : 'after';

@@ -222,6 +222,22 @@ test('an AOF that is named after its snapshot is not passed over', async () => {
 });
 
 /** Writes an AOF of the usual name that does not name its server, as release 0.8 does. */
+test('a snapshot that is also the base, as after a restore, starts until the AOF has writes', async () => {
+  const dir = temporaryDirectory();
+  await run(dir, ON, [], { save: false });
+  const other = temporaryDirectory();
+  await run(other, OFF, ['SET order restored']);
+  for (const name of ['dump.rdb', 'appendonlydir/appendonly.aof.1.base.rdb'])
+    cpSync(join(other, 'dump.rdb'), join(dir, name));
+  utimesSync(join(dir, 'dump.rdb'), 1e9, 1e9);
+  const server = await KvasirProcess.start(dir, []);
+  onTestFinished(() => server.kill());
+  expect(await (await server.connect()).send('GET', 'order')).toBe('restored');
+  await server.kill();
+  expect(await run(dir, ON, ['SET order new'], { save: false })).toBe('restored');
+  await expect(KvasirProcess.start(dir, [])).rejects.toThrow('Set appendonly yes to start from the AOF');
+});
+
 async function crashStandalone(dir: string, dbfilename: string) {
   const server = await KvasirProcess.start(dir, ['--dbfilename', dbfilename, '--appendonly', 'yes']);
   await (await server.connect()).pipeline([['SAVE'], ['SET', 'order', 'new']]);
