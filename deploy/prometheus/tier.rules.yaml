@@ -1,4 +1,4 @@
-# Prometheus alerts for tier-dir (docs/guides/tier.md). List this file under rule_files.
+# Prometheus alerts for tier-dir (docs/guides/less-memory.md). List this file under rule_files.
 groups:
   - name: kvasir-tier
     rules:

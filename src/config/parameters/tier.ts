@@ -3,7 +3,7 @@ import { bool, IMMUTABLE, int, text } from '../parameter.js';
 export const tier = [
   text('tier-dir', null, {
     description:
-      'Directory on a local SSD for the [tier](../guides/tier.md), which holds cold strings. Experimental.',
+      'Directory on a local SSD for the [tier](../guides/less-memory.md#keep-cold-strings-on-ssd), which holds cold strings. Experimental.',
     origin: 'kvasir',
     flags: IMMUTABLE,
   }),
