@@ -229,10 +229,9 @@ export const REPLICA_FEATURE = {
   valkey: 1 << 8,
   'valkey-9': 1 << 9,
   'valkey-9.2': 1 << 10,
-  'redis-json': 1 << 11,
-  'redis-streams': 1 << 12,
-  sketches: 1 << 13,
-  'time-series': 1 << 14,
+  'redis-streams': 1 << 11,
+  sketches: 1 << 12,
+  'time-series': 1 << 13,
 } as const;
 export type ReplicaFeature = keyof typeof REPLICA_FEATURE;
 

@@ -6,7 +6,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { CommandTable, replicaNeedsOf } from '../../src/commands/registry.js';
 import { startKvasir } from '../support/kvasir.js';
 import { freePort } from '../support/kvasir-process.js';
-import { forwarded, run, type ServerKind, startRelay, startServer } from '../support/moving.js';
+import { forwarded, run, type ServerKind, startServer } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
 import { infoField, linked } from '../support/replication.js';
 import type { RespArgument } from '../support/resp-client.js';
@@ -19,16 +19,6 @@ const VECTOR = 'VADD v VALUES 2 1 0 a';
 
 async function replicaOf(port: number, kind: ServerKind) {
   const replica = await startServer(kind, '--replicaof', `127.0.0.1 ${port}`);
-  await linked(replica.client);
-  return replica;
-}
-
-/** A replica with the handshake that Kvasir 0.2 and Valkey 9.2.0 share. */
-async function replicaOfVersion920(port: number, kind: ServerKind, ...options: string[]) {
-  const disguise = (request: string) =>
-    request.replace('dialects', 'withheld').replace(/(version\r\n)\$\d+\r\n[\d.]+/, '$1$$5\r\n9.2.0');
-  const relay = await startRelay(port, (reply) => reply, disguise);
-  const replica = await startServer(kind, '--replicaof', relay.replace(':', ' '), ...options);
   await linked(replica.client);
   return replica;
 }
@@ -125,38 +115,6 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     const [statistics] = await run(replica.client, 'INFO commandstats');
     expect(newer.filter((name) => String(statistics).includes(`cmdstat_${name}:`))).toEqual([]);
     expect(await replica.client.send('DEBUG', 'DIGEST')).toBe(await client.send('DEBUG', 'DIGEST'));
-  });
-
-  test('with the handshake of Kvasir 0.2 counts for its writes, unless it is Valkey', async () => {
-    const primary = await startServer('Kvasir');
-    const [kvasir, ...others] = await Promise.all([
-      replicaOfVersion920(primary.port, 'Kvasir'),
-      replicaOfVersion920(primary.port, 'Valkey'),
-      replicaOfVersion920(primary.port, 'Valkey', '--io-threads', '2'),
-    ]);
-    expect(await run(primary.client, 'SET k v', 'WAIT 3 0')).toEqual(['OK', 3]);
-    await run(
-      primary.client,
-      'JSON.SET j $ [{"a":{"b":1}},{"l":[1,2]},{"l":[1,2,3]}]',
-      'JSON.DEL j $[?(@.a.b==1)]',
-      'JSON.ARRTRIM j $[*].l 0 -2',
-      'BF.ADD f a',
-      ['FUNCTION', 'LOAD', LIBRARY],
-      'CONFIG SET module-dialect redis',
-      'BF.ADD g a',
-      'CONFIG SET module-dialect valkey',
-    );
-    for (const { client } of [kvasir, ...others]) await forwarded(primary.client, client, 'marker');
-    expect(await run(primary.client, 'WAIT 1 0', 'WAIT 2 300')).toEqual([1, 1]);
-    await primary.server.logged(/needs 'json/);
-    expect(await primary.client.send('FAILOVER', 'TO', '127.0.0.1', others[0].port)).toHaveProperty(
-      'message',
-      expect.stringContaining('would lose writes'),
-    );
-    // Kvasir 0.2 would keep the first element.
-    await run(primary.client, 'JSON.DEL j $[::-1]');
-    await forwarded(primary.client, kvasir.client, 'last');
-    expect(await primary.client.send('WAIT', 1, 300)).toBe(0);
   });
 
   test('that lacks a write does not block CLUSTER SETSLOT', async () => {

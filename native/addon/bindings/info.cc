@@ -66,7 +66,6 @@ std::string InfoBinding::clients(uint64_t cluster_links, const std::optional<dou
   for (size_t i = 1; i < kDelayNames.size(); i++)
     text.field((std::string("postponed_for_") + kDelayNames[i]).c_str(),
                core.delays.clients(static_cast<Delay>(i)));
-  text.field("postponed_for_spill", 0);  // for programs written against 0.5.0
   return text.take();
 }
 

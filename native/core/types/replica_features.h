@@ -22,19 +22,17 @@ enum ReplicaFeature : uint16_t {
   kFeatureValkey = 1 << 8,
   kFeatureValkey9 = 1 << 9,
   kFeatureValkey92 = 1 << 10,
-  // The JSON rules that Redis and Kvasir share, but not valkey-json and Kvasir 0.2.
-  kFeatureRedisJson = 1 << 11,
   // XNACK and idempotent producers. It can be declared too.
-  kFeatureRedisStreams = 1 << 12,
+  kFeatureRedisStreams = 1 << 11,
   // RedisBloom's types other than Bloom filters. It can be declared too.
-  kFeatureSketches = 1 << 13,
-  kFeatureTimeSeries = 1 << 14,  // can be declared too
+  kFeatureSketches = 1 << 12,
+  kFeatureTimeSeries = 1 << 13,  // can be declared too
 };
 using ReplicaFeatures = uint16_t;
 
 inline constexpr const char* kReplicaFeatureNames[] = {
-    "json",   "bloom",    "search",     "vector-sets", "javascript",    "field-expiry", "msetex",     "redis",
-    "valkey", "valkey-9", "valkey-9.2", "redis-json",  "redis-streams", "sketches",     "time-series"};
+    "json",  "bloom",  "search",   "vector-sets", "javascript",    "field-expiry", "msetex",
+    "redis", "valkey", "valkey-9", "valkey-9.2",  "redis-streams", "sketches",     "time-series"};
 inline constexpr size_t kReplicaFeatureCount = sizeof kReplicaFeatureNames / sizeof *kReplicaFeatureNames;
 inline constexpr ReplicaFeatures kDeclarableFeatures =
     (kFeatureRedis - 1) | kFeatureRedisStreams | kFeatureSketches | kFeatureTimeSeries;

@@ -59,10 +59,8 @@ void declare(const Call& call, KeyWriter& key, const char* event, size_t edits, 
   const bool misread = portability.extends_valkey || portability.differs_in_other_dialect;
   if (edits == 0 && (call.command.single_key() || !misread)) return;
   // A replica can get a write that was not compared by a partial sync, after a promotion.
-  const ReplicaFeatures own_rules = redis ? kFeatureRedisJson : kFeatureValkey;
+  const ReplicaFeatures own_rules = redis ? kFeatureRedis : kFeatureValkey;
   if (portability.differs_in_other_dialect || !compares_dialects(call)) note_needs(call, own_rules);
-  if (redis ? portability.extends_valkey : portability.has_corrected_path)
-    note_needs(call, kFeatureRedisJson);
   if (portability.extends_valkey) note_inapplicable(call, ReplicaKind::kValkey);
   if (!call.propagating()) return;
   // JSON.MSET declares each of its keys.

@@ -21,8 +21,7 @@ inline bool follows_redis(const Call& call) { return syntax_of(call) == Syntax::
 // How other servers would apply a write.
 struct Portability {
   bool differs_in_other_dialect = false;
-  bool extends_valkey = false;      // valkey-json would refuse or misread it
-  bool has_corrected_path = false;  // Kvasir 0.2 might misread it too
+  bool extends_valkey = false;  // valkey-json would refuse or misread it
 };
 
 // Whether the write is checked against the other dialect. If not, that dialect's replicas count as lacking

@@ -175,7 +175,6 @@ bool Query::select(Selection::Purpose purpose) {
   if (!check_budget()) return false;
   if (may_repeat()) link_occurrences();
   portability_.extends_valkey |= path_.extends_valkey();
-  portability_.has_corrected_path |= path_.is_corrected();
   if (compares_dialects(call_))
     portability_.differs_in_other_dialect |= !selects_alike_in_other_dialect(purpose);
   return true;

@@ -73,7 +73,7 @@ class RedisMultiSet {
     }
     for (int arg = 1; arg < call_.argc(); arg += 3) apply(arg);
     if (complete_) return call_.reply().ok();
-    if (changed_) note_needs(call_, kFeatureRedisJson);
+    if (changed_) note_needs(call_, kFeatureRedis);
     call_.reply().null();
   }
 

@@ -207,15 +207,6 @@ void Propagator::request_acks() {
   if (core_.replication.replicas().empty() || core_.is_replica() || failing_over()) return;
   static const Slice kGetAck[] = {{"REPLCONF", 8}, {"GETACK", 6}, {"*", 1}};
   send_to_replicas(kGetAck);
-  bool probes = false;
-  for (const Client* c : core_.replication.replicas()) {
-    ReplicaLink& link = *c->replica;
-    if (link.probe != ReleaseProbe::kDue) continue;
-    link.probe = ReleaseProbe::kSent;
-    link.probe_offset = core_.replication.offset();
-    probes = true;
-  }
-  if (probes) send_to_replicas(kGetAck);
 }
 
 void Propagator::note_time() {

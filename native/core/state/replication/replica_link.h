@@ -21,20 +21,14 @@ enum class ReplicaStage : uint8_t {
   kBgTransfer,   // bg_transfer: receives the log while it loads the RDB from its RDB channel
 };
 
-// What a replica runs, as far as its handshake tells. Kvasir 0.2 counts as Valkey.
+// What a replica runs, as far as its handshake tells.
 enum class ReplicaKind : uint8_t { kValkey, kRedis, kKvasir };
-
-// Kvasir 0.2 and Valkey 9.2.0 send the same handshake, but answer REPLCONF GETACK differently. Valkey answers
-// each at once, with the offset at which it begins. Kvasir answers once, after all that it has read. So such
-// a replica is sent two in a row, and it is Kvasir if it passes the offset between them without acknowledging
-// it. An unlucky split of the two can make Kvasir look like Valkey, but never the reverse.
-enum class ReleaseProbe : uint8_t { kUnneeded, kDue, kSent, kFoundValkey, kFoundKvasir };
 
 struct ReplicaLink {
   ReplicaStage stage = ReplicaStage::kNone;
   // --- from REPLCONF ---
   bool capa_eof = false, capa_psync2 = false, capa_dual_channel = false;
-  bool capa_dialects = false;     // Kvasir after 0.2
+  bool capa_dialects = false;     // Kvasir
   bool capa_rdb_channel = false;  // Redis 8
   bool skip_checksum = false;     // its connection checks integrity, so the RDB needs no checksum
   bool rdb_only = false;          // wants no replication log
@@ -55,11 +49,8 @@ struct ReplicaLink {
   bool took_snapshot = false;                      // its sync is a full one
   int64_t snapshot_offset = 0;     // of its last full sync, maybe on an earlier connection; 0 if not known
   ReplicaFeatures data_needs = 0;  // of the types in the data set, at its first ACK
-  // What it lacks for the writes since its full sync, once `probe` has ended. Unless this is 0, its
-  // acknowledged offsets stand still.
+  // What it lacks for the writes since its full sync. Unless this is 0, its acknowledged offsets stand still.
   ReplicaFeatures missed = 0;
-  ReleaseProbe probe = ReleaseProbe::kUnneeded;
-  int64_t probe_offset = 0;     // between the two requests, once they are sent
   int64_t received_offset = 0;  // from its last ACK, even if it has missed a write
   int64_t ack_s = 0;            // time of its last ACK
   int64_t input_s = 0;          // time of its last input, which may be a newline while it loads
@@ -80,7 +71,7 @@ struct ReplicaLink {
   [[nodiscard]] ReplicaKind kind() const {
     return capa_dialects ? ReplicaKind::kKvasir : version == 0 ? ReplicaKind::kRedis : ReplicaKind::kValkey;
   }
-  // The features that its handshake and its acknowledgements prove.
+  // The features that its handshake proves.
   [[nodiscard]] ReplicaFeatures features() const;
   // Whether the log may be sent now.
   [[nodiscard]] bool streams() const {

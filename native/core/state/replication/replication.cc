@@ -9,26 +9,6 @@
 
 namespace kvasir {
 
-namespace {
-
-constexpr uint32_t kVersionOfRelease02 = 0x090200;
-// Kvasir 0.2 stops acknowledging when a write fails, so this must exclude only what it would misread.
-constexpr auto kFeaturesOfRelease02 =
-    static_cast<ReplicaFeatures>(~(kFeatureSearch | kFeatureVectorSets | kFeatureRedisJson |
-                                   kFeatureRedisStreams | kFeatureSketches | kFeatureTimeSeries));
-
-ReleaseProbe probe_after_ack(const ReplicaLink& link, int64_t offset) {
-  if (link.kind() != ReplicaKind::kValkey || link.version != kVersionOfRelease02 || link.observer)
-    return ReleaseProbe::kUnneeded;
-  // Only Kvasir has durable-replication.
-  if (link.acks_every_write) return ReleaseProbe::kFoundKvasir;
-  if (link.probe == ReleaseProbe::kUnneeded) return ReleaseProbe::kDue;
-  if (link.probe != ReleaseProbe::kSent || offset < link.probe_offset) return link.probe;
-  return offset == link.probe_offset ? ReleaseProbe::kFoundValkey : ReleaseProbe::kFoundKvasir;
-}
-
-}  // namespace
-
 ReplicaLink::~ReplicaLink() {
   if (file >= 0) ::close(file);
 }
@@ -38,12 +18,10 @@ ReplicaFeatures ReplicaLink::features() const {
     case ReplicaKind::kKvasir:
       return UINT16_MAX;
     case ReplicaKind::kRedis:
-      return kFeatureRedis | kFeatureRedisJson |
-             (capa_rdb_channel ? kFeatureVectorSets | kFeatureFieldExpiry : 0);
+      return kFeatureRedis | (capa_rdb_channel ? kFeatureVectorSets | kFeatureFieldExpiry : 0);
     case ReplicaKind::kValkey:
       break;
   }
-  if (probe == ReleaseProbe::kFoundKvasir) return kFeaturesOfRelease02;
   ReplicaFeatures has = kFeatureValkey;
   if (version >= 0x090000) has |= kFeatureValkey9 | kFeatureFieldExpiry;
   if (version >= 0x090100) has |= kFeatureMsetex;
@@ -98,13 +76,10 @@ void Replication::remove(Client* c) {
 void Replication::acknowledged(Client& c, int64_t offset, int64_t aof_offset, int64_t now_s) {
   ReplicaLink& link = *c.replica;
   if (link.ack_offset < 0) link.snapshot_offset = snapshot_offset_of(c);
-  link.probe = probe_after_ack(link, offset);
-  wants_acks |= link.probe == ReleaseProbe::kDue;
-  const ReplicaFeatures missed = missed_by(link);
-  if (link.probe != ReleaseProbe::kDue && link.probe != ReleaseProbe::kSent) link.missed = missed;
+  link.missed = missed_by(link);
   link.received_offset = offset;
   link.ack_s = now_s;
-  const int64_t most = missed == 0 ? INT64_MAX : link.snapshot_offset;
+  const int64_t most = link.missed == 0 ? INT64_MAX : link.snapshot_offset;
   link.ack_offset = std::max(link.ack_offset, std::min(offset, most));
   link.aof_offset = std::max(link.aof_offset, std::min(aof_offset, most));
 }

@@ -48,7 +48,7 @@ class Path::Parser {
     return true;
   }
   void skip_spaces() {
-    for (; peek() == ' ' || at_other_space(); at_++) path_.is_corrected_ |= peek() != ' ';
+    for (; peek() == ' ' || at_other_space(); at_++) path_.extends_valkey_ |= peek() != ' ';
   }
   // Skips spaces on both sides.
   bool token(std::string_view text) {
@@ -125,7 +125,7 @@ class Path::Parser {
     const bool standard = in_standard_filter_ || (corrects_ && !segment->filter->parenthesized);
     in_standard_filter_ = outer;
     segment->op = standard ? Op::kStandardFilter : Op::kFilter;
-    path_.is_corrected_ |= standard;
+    path_.extends_valkey_ |= standard;
     return !standard || compares_single_values(*segment->filter) ||
            fail("SYNTAXERR A path that can match several values cannot be compared");
   }
@@ -171,7 +171,7 @@ class Path::Parser {
     if (segment->stride < 0 && corrects_) {
       if (!has_start) segment->index = INT64_MAX;
       if (!has_end) segment->end = INT64_MIN;
-      path_.is_corrected_ |= !has_start || segment->end < 0 || segment->stride < -1;
+      path_.extends_valkey_ |= !has_start || segment->end < 0 || segment->stride < -1;
     }
     return segment->stride != 0 || fail("SYNTAXERR Step in the slice cannot be zero");
   }
@@ -254,7 +254,7 @@ class Path::Parser {
       out->origin = *at_++ == '@' ? Operand::Origin::kCurrent : Operand::Origin::kRoot;
       if (!segments(&out->segments, false)) return false;
       const auto definite = std::ranges::count_if(out->segments, &Segment::is_definite);
-      path_.has_long_operand_ |= out->origin == Operand::Origin::kCurrent && definite > 1;
+      path_.extends_valkey_ |= out->origin == Operand::Origin::kCurrent && definite > 1;
       return true;
     }
     return literal(&out->literal);

@@ -18,7 +18,7 @@ inline constexpr size_t kMaxFilterNesting = 64;
 enum class Syntax : uint8_t {
   // valkey-json's. A path that it rejects or misreads follows RFC 9535, or is an error.
   kValkey,
-  // valkey-json's without those corrections, for repeating what it or Kvasir 0.2 has run.
+  // valkey-json's without those corrections, for repeating what it has run, and AOFs of Kvasir 0.2.
   kPlainValkey,
   kRedis,
   // For repeating a write of Redis that kRedis does not allow: ~ is part of a name, as it was before
@@ -185,9 +185,7 @@ class Path {
   // Whether a string in a path in Redis's syntax begins with a space, which Redis itself would drop.
   [[nodiscard]] bool has_leading_space() const { return has_leading_space_; }
   // Whether a path in Syntax::kValkey uses syntax that valkey-json rejects or reads differently.
-  [[nodiscard]] bool extends_valkey() const { return has_long_operand_ || is_corrected_; }
-  // Whether Syntax::kPlainValkey, which is that of Kvasir 0.2, may read it differently too.
-  [[nodiscard]] bool is_corrected() const { return is_corrected_; }
+  [[nodiscard]] bool extends_valkey() const { return extends_valkey_; }
 
  private:
   class Parser;
@@ -198,7 +196,7 @@ class Path {
 
   Syntax syntax_;
   bool legacy_;
-  bool has_filter_ = false, has_long_operand_ = false, is_corrected_ = false, has_leading_space_ = false;
+  bool has_filter_ = false, extends_valkey_ = false, has_leading_space_ = false;
   std::unique_ptr<Expression> projection_;
   std::vector<Segment> segments_;
   std::forward_list<std::string> unescaped_;
