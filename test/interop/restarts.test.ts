@@ -1,6 +1,6 @@
 /**
  * Which copy a shard keeps when its primary restarts, on Kvasir and on Valkey. `KVASIR_RESTARTS=all` runs every row of
- * restarts/table.ts, and on release 0.7.0 too.
+ * restarts/table.ts, and on the previous release too.
  */
 import { describe, test } from 'vitest';
 import { KVASIR_SERVER } from '../support/kvasir-process.js';
@@ -29,7 +29,7 @@ const valkey = findValkeyServer();
 
 describe.skipIf(valkey === undefined)('a restarted primary with', () => {
   test.concurrent.for(rows.map((row) => [row.name, row] as const))('%s', async ([, row], { expect }) => {
-    const others = [[valkey!], ...(isFull ? [[process.execPath, releasedServer('0.7.0')]] : [])];
+    const others = [[valkey!], ...(isFull ? [[process.execPath, releasedServer()]] : [])];
     const [kept, ...keptByOthers] = await Promise.all(
       [[process.execPath, KVASIR_SERVER], ...others].map((command) => keptWrites(command, row)),
     );

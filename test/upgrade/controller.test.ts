@@ -1,4 +1,4 @@
-/** Groups and durable clusters of releases 0.3.0 to 0.7.0 are upgraded node by node under writes, and then restarted again. */
+/** Groups and durable clusters of the previous release are upgraded node by node under writes, and then restarted again. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { type GroupNode, groupNodes, groupOptions } from '../support/group.js';
@@ -54,53 +54,33 @@ function write(nodes: GroupNode[], history: History): () => Promise<void> {
   };
 }
 
-test.each(
-  ['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0'].flatMap((release) => [
-    ['group', release, formGroup],
-    ['durable cluster', release, formCluster],
-  ]),
-)(
-  'a %s of release %s loses no write, and then restarts without a full sync',
-  { timeout: 600_000 },
-  async (_, release, form) => {
-    const nodes = await groupNodes(3);
-    for (const node of nodes) node.program = releasedServer(release);
-    await form(nodes);
-    const history = new History();
-    const stopWriting = write(nodes, history);
-    onTestFinished(stopWriting);
-    const restartAll = async () => {
-      for (const node of nodes) {
-        await whole(nodes);
-        await node.kill('SIGTERM');
-        node.program = undefined;
-        await node.start();
-      }
-      return whole(nodes);
-    };
-    const upgraded = await restartAll();
-    for (let first = 0; first < KEYS; first += BATCH) {
-      const pairs = Array.from({ length: BATCH }, (_, i) => [`{${first}}${i}`, i]);
-      expect(await upgraded.send('MSET', ...pairs.flat())).toBe('OK');
-    }
-    const primary = await restartAll();
-    await stopWriting();
-    for (const node of nodes) expect(node.process!.log).not.toMatch(/Full resync/);
-    expect(await primary.send('DBSIZE')).toBe(KEYS + 1);
-    expect(history.faults('list', (await primary.send('LRANGE', 'list', 0, -1)) as string[])).toEqual([]);
-  },
-);
-
-test('a directory of release 0.3.0 does not join its group under another name', async () => {
+test.each([
+  ['group', formGroup],
+  ['durable cluster', formCluster],
+])('a %s loses no write, and then restarts without a full sync', { timeout: 600_000 }, async (_, form) => {
   const nodes = await groupNodes(3);
-  for (const node of nodes) node.program = releasedServer('0.3.0');
-  await formGroup(nodes);
-  const primary = await whole(nodes);
-  const copy = nodes.find((node) => node !== primary)!;
-  await copy.kill();
-  copy.program = undefined;
-  await copy.start(groupOptions([copy], ...AOF, '--failover-group', 'staging'));
-  await expect.poll(() => copy.log).toMatch(/has the files of a member, but calls the group "main"/);
-  expect((await copy.info()).group_state).not.toBe('ok');
-  expect((await primary.info()).durable_in_sync_replicas).toBe('1');
+  for (const node of nodes) node.program = releasedServer();
+  await form(nodes);
+  const history = new History();
+  const stopWriting = write(nodes, history);
+  onTestFinished(stopWriting);
+  const restartAll = async () => {
+    for (const node of nodes) {
+      await whole(nodes);
+      await node.kill('SIGTERM');
+      node.program = undefined;
+      await node.start();
+    }
+    return whole(nodes);
+  };
+  const upgraded = await restartAll();
+  for (let first = 0; first < KEYS; first += BATCH) {
+    const pairs = Array.from({ length: BATCH }, (_, i) => [`{${first}}${i}`, i]);
+    expect(await upgraded.send('MSET', ...pairs.flat())).toBe('OK');
+  }
+  const primary = await restartAll();
+  await stopWriting();
+  for (const node of nodes) expect(node.process!.log).not.toMatch(/Full resync/);
+  expect(await primary.send('DBSIZE')).toBe(KEYS + 1);
+  expect(history.faults('list', (await primary.send('LRANGE', 'list', 0, -1)) as string[])).toEqual([]);
 });

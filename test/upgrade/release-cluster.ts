@@ -1,4 +1,4 @@
-/** A cluster that starts on an earlier release, with writers that record what it acknowledges. */
+/** A cluster that starts on the previous release, with writers that record what it acknowledges. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { freePort, KVASIR_SERVER, KvasirProcess } from '../support/kvasir-proces
 import type { RespArgument, RespClient, RespClientOptions, RespValue } from '../support/resp-client.js';
 import { releasedServer } from './releases.js';
 
-export type Version = 'release' | 'current';
+type Version = 'release' | 'current';
 /** With certificates among a node's options, its links to other nodes use TLS. */
 export type Options = readonly (string | Certificates)[];
 
@@ -52,8 +52,7 @@ export class Node {
     return this.processes.at(-1)!;
   }
 
-  /** `version`: 'current', or that of a release. */
-  async start(version: string): Promise<void> {
+  async start(version: Version): Promise<void> {
     const options = [
       ...['--cluster-enabled', 'yes', '--cluster-port', `${this.bus}`, '--cluster-node-timeout', '3000'],
       ...['--repl-diskless-sync-delay', '0', '--enable-debug-command', 'yes', ...this.options],
@@ -61,7 +60,7 @@ export class Node {
     ];
     const settings = {
       port: this.port,
-      program: version === 'current' ? KVASIR_SERVER : releasedServer(version),
+      program: version === 'current' ? KVASIR_SERVER : releasedServer(),
     };
     this.processes.push(await KvasirProcess.launch(this.directory, options, settings));
     await this.process.ready();
@@ -104,7 +103,7 @@ export class ReleaseCluster {
   private constructor(readonly shards: readonly (readonly Node[])[]) {}
 
   /** Each shard has one node for each element of `members`, which are its options. The writers have begun. */
-  static async start(release: string, shards: number, ...members: Options[]): Promise<ReleaseCluster> {
+  static async start(shards: number, ...members: Options[]): Promise<ReleaseCluster> {
     const groups: Node[][] = [];
     for (let i = 0; i < shards; i++) {
       groups.push([]);
@@ -112,7 +111,7 @@ export class ReleaseCluster {
     }
     const cluster = new ReleaseCluster(groups);
     onTestFinished(() => cluster.#stopWriting());
-    await cluster.#form(release);
+    await cluster.#form();
     cluster.#isWriting = true;
     cluster.#writers = LISTS.map((list) => cluster.#write(list));
     await cluster.takesWrites();
@@ -144,8 +143,8 @@ export class ReleaseCluster {
     await expect.poll(async () => [...new Set(await Promise.all(this.nodes.map(viewOf)))]).toHaveLength(1);
   }
 
-  /** Waits until the guarantee is in force, with every replica in sync. `by` tells which protocol keeps it. */
-  async inForce(by: Version): Promise<void> {
+  /** Waits until the guarantee is in force, with every replica in sync. */
+  async inForce(): Promise<void> {
     for (const shard of this.shards) {
       for (const node of shard) {
         await expect
@@ -153,7 +152,7 @@ export class ReleaseCluster {
           .toSatisfy(
             (info: Record<string, string>) =>
               info.durable_replication === 'in-force' &&
-              (by === 'release' || info.durable_majority === '1') &&
+              info.durable_majority === '1' &&
               (info.durable_in_sync === '1' || info.durable_in_sync_replicas === `${shard.length - 1}`),
           );
       }
@@ -176,9 +175,9 @@ export class ReleaseCluster {
         .toBe(1);
   }
 
-  async #form(release: string): Promise<void> {
+  async #form(): Promise<void> {
     const { nodes, shards } = this;
-    await Promise.all(nodes.map((node) => node.start(release)));
+    await Promise.all(nodes.map((node) => node.start('release')));
     const first = (shard: number) => Math.floor((shard * 16384) / shards.length);
     for (const [i, node] of nodes.entries()) await node.send('CLUSTER', 'SET-CONFIG-EPOCH', i + 1);
     for (const [i, [primary]] of shards.entries())

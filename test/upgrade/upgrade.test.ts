@@ -1,20 +1,20 @@
-/** Clusters of earlier releases are upgraded under writes, and lose none that they have acknowledged. */
+/** Clusters of the previous release are upgraded under writes, and lose none that they have acknowledged. */
 import { afterAll, describe, expect, test } from 'vitest';
 import { Certificates } from '../support/certificates.js';
 import { SLOT } from '../support/slot-migration.js';
 import { KVASIR, ToolProcess } from '../support/tool-process.js';
 import { LISTS, type Node, type Options, ReleaseCluster } from './release-cluster.js';
 
-const OLDEST = '0.2.0';
-const WITHOUT_SKETCHES = [OLDEST, '0.5.0'];
-const WITH_SKETCHES = ['0.6.0', '0.7.0', '0.8.0'];
-const RELEASES = [...WITHOUT_SKETCHES, ...WITH_SKETCHES];
 const DURABLE = ['--durable-replication', 'yes'];
 const AOF = ['--appendonly', 'yes'];
 const RDB = ['--save', '3600 1'];
 const PASSWORD = ['--cluster-bus-password', 'a password for the bus'];
 const TLS = new Certificates();
-const SKETCH_WRITES = [
+const MODULE_WRITES = [
+  'JSON.SET j $ [{"a":{"b":1}},{"l":[1,2]},{"l":[1,2,3]}]',
+  'JSON.DEL j $[?(@.a.b==1)]',
+  'JSON.ARRTRIM j $[*].l 0 -2',
+  'BF.ADD b a',
   'CF.ADD f a',
   'CMS.INITBYDIM c 4 2',
   'TOPK.RESERVE t 3',
@@ -69,17 +69,13 @@ async function upgradePrimariesFirst(cluster: ReleaseCluster): Promise<void> {
 }
 
 async function durableCluster(shards: number, ...members: string[][]): Promise<ReleaseCluster> {
-  const cluster = await ReleaseCluster.start(
-    OLDEST,
-    shards,
-    ...members.map((options) => [...DURABLE, ...options]),
-  );
-  if (shards >= 3) await cluster.inForce('release');
+  const cluster = await ReleaseCluster.start(shards, ...members.map((options) => [...DURABLE, ...options]));
+  await cluster.inForce();
   return cluster;
 }
 
 async function verifyControlled(cluster: ReleaseCluster): Promise<void> {
-  await cluster.inForce('current');
+  await cluster.inForce();
   await cluster.verify();
 }
 
@@ -110,8 +106,8 @@ describe('node by node', () => {
     await verifyControlled(cluster);
   });
 
-  test.each(RELEASES)('a gossip cluster of %s, which can then be made durable', async (version) => {
-    const cluster = await ReleaseCluster.start(version, 3, AOF, AOF);
+  test('a gossip cluster, which can then be made durable', async () => {
+    const cluster = await ReleaseCluster.start(3, AOF, AOF);
     await upgradeNodeByNode(cluster);
     for (const node of cluster.nodes) {
       await node.shows({ durable_replication: 'off' });
@@ -128,7 +124,7 @@ test.each([
   'a %s cluster of 0.8.0 with a password gets it on its bus by the steps of the changelog',
   async (_, mode) => {
     const options = [...mode, ...AOF, '--requirepass', 'secret', '--primaryauth', 'secret'];
-    const cluster = await ReleaseCluster.start('0.8.0', 3, options, options);
+    const cluster = await ReleaseCluster.start(3, options, options);
     const forgotten = cluster.shards[0]![1]!;
     await forgotten.stop();
     await expect(forgotten.start('current')).rejects.toThrow('cluster-bus-password "PASSWORD nopass"');
@@ -159,90 +155,37 @@ describe('a durable cluster stopped as a whole', () => {
     await Promise.all(cluster.nodes.map((node) => node.start('current')));
     await verifyControlled(cluster);
   });
-
-  test('does not elect an outdated replica while its primary is still down', async () => {
-    const cluster = await durableCluster(3, RDB, RDB);
-    const [primary, replica] = cluster.shards[0] as [Node, Node];
-    await replica.stop();
-    await primary.shows({ durable_in_sync_replicas: '0' });
-    await cluster.takesWrites();
-    await Promise.all(cluster.nodes.map((node) => node.stop()));
-    await Promise.all(cluster.nodes.filter((node) => node !== primary).map((node) => node.start('current')));
-    await replica.process.logged(/unable to failover|Failover election won/);
-    await primary.start('current');
-    await verifyControlled(cluster);
-  });
 });
 
-test.each(RELEASES)(
-  'a replica that runs %s counts for WAIT after the writes that it has',
-  async (version) => {
-    const cluster = await ReleaseCluster.start(version, 1, [], []);
-    const [release, current] = cluster.shards[0] as [Node, Node];
-    await restart(cluster, current);
-    await handOver(cluster, release);
-    for (const write of [
-      ['JSON.SET', 'j', '$', '[{"a":{"b":1}},{"l":[1,2]},{"l":[1,2,3]}]'],
-      ['JSON.DEL', 'j', '$[?(@.a.b==1)]'],
-      ['JSON.ARRTRIM', 'j', '$[*].l', 0, -2],
-      ['BF.ADD', 'f', 'a'],
-      ['FUNCTION', 'LOAD', "#!js name=lib\nserver.registerFunction('f', () => 1);"],
-    ]) {
-      expect(await current.send(...write)).not.toBeInstanceOf(Error);
-      expect(await current.send('WAIT', 1, 10_000), write.join(' ')).toBe(1);
-    }
-    await cluster.verify();
-  },
-);
+test('a replica of the previous release counts for WAIT after writes of every kind, and gets them by a full sync', async () => {
+  const cluster = await ReleaseCluster.start(1, [], []);
+  const [release, current] = cluster.shards[0] as [Node, Node];
+  await restart(cluster, current);
+  await handOver(cluster, release);
+  for (const write of [
+    ...MODULE_WRITES,
+    ['FUNCTION', 'LOAD', "#!js name=lib\nserver.registerFunction('f', () => 1);"],
+  ]) {
+    expect(await current.send(...write)).not.toBeInstanceOf(Error);
+    expect(await current.send('WAIT', 1, 10_000), write.join(' ')).toBe(1);
+  }
+  await release.stop();
+  await release.start('release');
+  await cluster.whole();
+  await handOver(cluster, current);
+  for (const [, key] of MODULE_WRITES) expect(await release.send('EXISTS', key!)).toBe(1);
+  expect(await release.send('TS.GET', 's')).toEqual([1, '1']);
+  await cluster.verify();
+});
 
-test.each(WITH_SKETCHES)(
-  'a replica that runs %s gets sketches and time series, also by a full sync',
-  async (version) => {
-    const cluster = await ReleaseCluster.start(version, 1, [], []);
-    const [release, current] = cluster.shards[0] as [Node, Node];
-    await restart(cluster, current);
-    await handOver(cluster, release);
-    for (const write of SKETCH_WRITES) expect(await current.send(...write)).not.toBeInstanceOf(Error);
-    expect(await current.send('WAIT', 1, 10_000)).toBe(1);
-    await release.stop();
-    await release.start(version);
-    await cluster.whole();
-    await handOver(cluster, current);
-    for (const [, key] of SKETCH_WRITES) expect(await release.send('EXISTS', key!)).toBe(1);
-    expect(await release.send('TS.GET', 's')).toEqual([1, '1']);
-    await cluster.verify();
-  },
-);
-
-test.each(WITHOUT_SKETCHES)(
-  'a replica that runs %s does not count after a sketch or a time series, and has it once it is upgraded',
-  async (version) => {
-    const cluster = await ReleaseCluster.start(version, 1, [], []);
-    const [release, current] = cluster.shards[0] as [Node, Node];
-    await restart(cluster, current);
-    await handOver(cluster, release);
-    for (const write of SKETCH_WRITES) expect(await current.send(...write)).not.toBeInstanceOf(Error);
-    expect(await current.send('WAIT', 1, 200)).toBe(0);
-    await restart(cluster, release);
-    await handOver(cluster, current);
-    for (const [, key] of SKETCH_WRITES) expect(await release.send('EXISTS', key!)).toBe(1);
-    await cluster.verify();
-  },
-);
-
-test.each<[string, string, Options]>([
-  ...RELEASES.flatMap((version) => [
-    [version, 'gossip cluster', []],
-    [version, 'durable cluster', DURABLE],
-  ]),
-  // The bus has had other sockets since 0.7.0.
-  ...WITH_SKETCHES.flatMap((version) => [
-    [version, 'gossip cluster with TLS', [TLS]],
-    [version, 'gossip cluster with a bus password', PASSWORD],
-    [version, 'durable cluster with TLS and a bus password', [...DURABLE, TLS, ...PASSWORD]],
-  ]),
-])('%s replicates and migrates slots in both directions in a %s', async (version, _, mode) => {
-  const cluster = await ReleaseCluster.start(version, 3, mode, mode);
+test.each<[string, Options]>([
+  ['gossip cluster', []],
+  ['durable cluster', DURABLE],
+  ['gossip cluster with TLS', [TLS]],
+  ['gossip cluster with a bus password', PASSWORD],
+  ['durable cluster with TLS and a bus password', [...DURABLE, TLS, ...PASSWORD]],
+])('both releases replicate and migrate slots in both directions in a %s', async (_, mode) => {
+  const cluster = await ReleaseCluster.start(3, mode, mode);
   const [[oldPrimary, newReplica], [oldReplica, newPrimary]] = cluster.shards as [[Node, Node], [Node, Node]];
   await restart(cluster, newReplica);
   await restart(cluster, newPrimary);

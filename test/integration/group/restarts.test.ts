@@ -1,6 +1,7 @@
 /** What a group's directories count for after a stop, a crash or an upgrade. */
 
-import { cpSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { NO_START } from '../../support/errors.js';
 import {
@@ -59,6 +60,17 @@ test('a directory does not start under the name of another group', async () => {
   await node.kill('SIGTERM');
   await expect(node.start([...node.options, '--failover-group', 'staging'])).rejects.toThrow(NO_START);
   expect(node.log).toMatch(/belongs to the group main, not staging/);
+});
+
+test('a directory without a name, as from release 0.3, does not join its group under another one', async () => {
+  const [primary, copy] = (await startGroup(3, ...AOF)) as [GroupNode, GroupNode];
+  await copy.kill();
+  const path = join(copy.directory, 'group.conf');
+  writeFileSync(path, `${readFileSync(path, 'utf8').split('\n')[0]}\n`);
+  await copy.start(groupOptions([copy], ...AOF, '--failover-group', 'staging'));
+  await expect.poll(() => copy.log).toMatch(/has the files of a member, but calls the group "main"/);
+  expect((await copy.info()).group_state).not.toBe('ok');
+  await expect.poll(async () => (await primary.info()).durable_in_sync_replicas).toBe('1');
 });
 
 test.each([
