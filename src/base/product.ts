@@ -1,10 +1,8 @@
 import type { Fields } from './info-text.js';
 
-/** The name and version of a server, such as "Kvasir 0.2.0", from the server and memory sections of its INFO. */
+/** The name and version of a server, such as "Kvasir 0.9.0", from the server section of its INFO. */
 export function productOf(info: Fields): string {
   if (info.kvasir_version !== undefined) return `Kvasir ${info.kvasir_version}`;
-  // Every build without `kvasir_version` is version 0.1.0, so only the commit tells them apart.
-  if (info.mem_allocator?.startsWith('kvasir')) return `Kvasir 0.1.0 (${info.redis_git_sha1})`;
   return info.valkey_version === undefined ? `Redis ${info.redis_version}` : `Valkey ${info.valkey_version}`;
 }
 

@@ -47,7 +47,7 @@ const SAVE_ERROR_PERIOD = 30_000;
 const MAX_SLOT_LINES = 3;
 /** The time that the core gets to redirect a migration's writers, in ms. A timer of 1 ms may fire at once. */
 const REDIRECT_TIME = 2;
-/** Replicas of earlier versions do not know CLUSTER FAILOVER … REPLICAID. */
+/** Replicas of earlier Valkey versions do not know CLUSTER FAILOVER … REPLICAID. */
 const FIRST_VERSION_TO_HAND_OVER = 0x090000;
 
 /** The server cannot start in cluster mode. `message` is for the log. */

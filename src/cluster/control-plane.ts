@@ -9,7 +9,7 @@ import type { BusLinks } from '../bus/link.js';
 import { KVASIR_MODULE, KvasirEvent } from '../bus/wire/wire.js';
 import type { Founder } from '../controller/metadata/cluster-rules.js';
 import type { Image } from '../controller/metadata/state.js';
-import type { Message } from '../controller/node/messages.js';
+import { FORMAT, type Message } from '../controller/node/messages.js';
 import type { Saved } from '../controller/node/storage/saved.js';
 import { firstSaved } from '../controller/node/storage/saved.js';
 import type { Ending } from '../controller/node/world.js';
@@ -304,6 +304,6 @@ export class ControlPlane implements BusLinks<Link> {
       : { type: 'gossip', ended: isKnown ? (this.#vars.get(ENDED) ?? null) : null };
     const sender = { cluster: '', generation: { number: 0, id: '' }, from: id, process: this.#process };
     const { ip, busPort } = this.#settings;
-    this.#world.send(link, encodeFrame({ ...sender, to: '', ip, busPort, message: answer }));
+    this.#world.send(link, encodeFrame({ ...sender, to: '', ip, busPort, format: FORMAT, message: answer }));
   }
 }

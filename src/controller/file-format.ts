@@ -7,7 +7,7 @@ import { isSaved, isSavedChange } from './shapes.js';
 import { restoreLocal, storeLocal } from './stored-copy.js';
 
 const FORMAT = 'controller-1';
-/** A file with shared users. Release 0.3 must not read it, because it would drop them. */
+/** A file with shared users. */
 const FORMAT_WITH_USERS = 'controller-2';
 const SYNCED = 'synced';
 const WRITTEN = 'written';

@@ -218,7 +218,7 @@ const change = tagged<Change>({
     slow: optional(ids),
   },
   renew: { incarnation, term: count },
-  switch: { shard: isId, term: count, to: isId, version: optional(count) },
+  switch: { shard: isId, term: count, to: isId, version: count },
   'open-move': { id: anyText, source: isId, slots, version: count },
   'complete-move': { id: anyText },
   'close-move': { id: anyText },
@@ -268,10 +268,10 @@ const message = tagged<Message>({
     image: nullable(image),
   },
   heartbeat: {
-    sentAt: optional(count),
+    sentAt: count,
     stopped: optional(isId),
     suspects: optional(list(pair(isId, oneOf('silent', 'lost')))),
-    timeout: optional(integer(0, 2 ** 63)),
+    timeout: integer(0, 2 ** 63),
     index: count,
     report: record<Report>({ stoppedIn: count, term: count, offset: count, complete: isBoolean }),
   },
@@ -286,7 +286,7 @@ const message = tagged<Message>({
   redirect: { leader: nullable(isId) },
   moved: { voters: list(contact) },
   'cut-off': { leader: isId },
-  pulse: { sentAt: count, term: optional(count), caughtUp: optional(ids) },
+  pulse: { sentAt: count, term: count, caughtUp: optional(ids) },
   echo: { sentAt: count },
   probe: {},
   present: {},
@@ -305,7 +305,7 @@ const message = tagged<Message>({
   'abort-migration': { name: anyText, reason: anyText },
 });
 
-export const isEnvelope = record<Envelope>({
+const envelope = record<Envelope>({
   cluster: idOrNone,
   generation,
   from: isId,
@@ -317,6 +317,15 @@ export const isEnvelope = record<Envelope>({
   format: optional(count),
   message,
 });
+
+/** The answers of a node that follows no log. */
+const WITHOUT_LOG: readonly Message['type'][] = ['present', 'gossip', 'want-state'];
+
+/** A member that names no format would drop the parts of the state that it does not know. */
+export const isEnvelope = where(
+  envelope,
+  ({ format, message }) => format !== undefined || WITHOUT_LOG.includes(message.type),
+);
 
 const local = record<StoredLocal>({
   node: isId,

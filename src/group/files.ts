@@ -14,7 +14,7 @@ export interface Found {
   readonly identity: Identity | null;
   /** See node/durability.ts. */
   readonly durability: string | null;
-  /** The group's name. Release 0.3 stored none. */
+  /** The group's name. Null without a file, and in a file that release 0.3 wrote. */
   readonly name: string | null;
 }
 

@@ -176,7 +176,7 @@ export class Group implements ShardNode {
     this.dataFiles.limitToLoadedOffset();
     this.host.loaded(this.dataFiles.verdict, this.#wasMember);
     this.plane.loaded();
-    // The file of release 0.3 lacks the name.
+    // Adds the group's name to a file that release 0.3 wrote.
     if (this.isControlled) this.host.saveConfWithin(0);
     this.host.settle();
   }

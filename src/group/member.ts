@@ -158,7 +158,7 @@ export class Member {
   /** The primary to which this node sends clients. It learns that from the controller even while it loads its data. */
   get announcedPrimary(): NodeRecord | null {
     const primary = this.#recordedPrimary;
-    if (primary === null || !this.#reportsTerm(primary)) return primary;
+    if (primary === null || primary.id === this.node.store.id) return primary;
     // The log names a primary before that node knows, and a client that is sent there would get MASTERDOWN.
     return this.node.table.of(primary).servingTerm === dataShard(this.node.store.state)!.term
       ? primary
@@ -170,15 +170,10 @@ export class Member {
     const { store, table } = this.node;
     const shard = dataShard(store.state);
     const primary = shard?.led ? store.state.nodes.get(shard.primary)! : null;
-    if (primary === null || !this.#reportsTerm(primary) || table.of(primary).servingTerm !== shard!.term)
+    if (primary === null || primary.id === store.id || table.of(primary).servingTerm !== shard!.term)
       return false;
     const patience = answerTimeout(this.world.settings.nodeTimeout) + SILENT_PULSES * table.pulseOf(primary);
     return table.verdictOn(primary) === 'lost' || this.world.now() - table.of(primary).heardAt > patience;
-  }
-
-  /** Release 0.3 does not. */
-  #reportsTerm({ id, description }: NodeRecord): boolean {
-    return id !== this.node.store.id && description.confirms === true;
   }
 
   get #recordedPrimary(): NodeRecord | null {

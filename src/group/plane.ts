@@ -7,14 +7,13 @@ import { decodeFrame, encodeFrame, frameKind } from '../bus/frames.js';
 import type { BusLink } from '../bus/link.js';
 import { formatPeer } from '../config/peers.js';
 import type { Founder } from '../controller/metadata/cluster-rules.js';
-import type { Envelope } from '../controller/node/messages.js';
+import { type Envelope, FORMAT } from '../controller/node/messages.js';
 import type { Saved } from '../controller/node/storage/saved.js';
 import type { ControllerSettings } from '../controller/node/world.js';
 import { Discovery } from './discovery.js';
 import { GroupLinks } from './links.js';
 import { Member } from './member.js';
 import { Newcomer } from './newcomer.js';
-import { PeerNames } from './peer-names.js';
 import { decodeStanding, encodeStanding, type Holdings, type Standing } from './standing.js';
 import type { GroupSettings, GroupWorld, Identity } from './world.js';
 
@@ -37,7 +36,6 @@ export class GroupPlane {
   readonly #process: string;
   /** The ID of the controller's file that a newcomer will write. */
   #file: string;
-  readonly #names: PeerNames;
   #isLoaded = false;
   /** The last other name of this group that a node has sent. */
   #otherName: string | undefined;
@@ -60,7 +58,6 @@ export class GroupPlane {
       received: (link, bytes) => this.#received(link, bytes),
       closed: (link, how, error) => this.discovery.closed(link, error) || this.member?.node.closed(link, how),
     });
-    this.#names = new PeerNames(this.links, () => encodeStanding(this.#standing(false)));
     this.discovery = new Discovery(world, this.links, this.#process);
     this.phase = saved === null ? new Newcomer(world, this.discovery, former) : this.#member(saved);
   }
@@ -209,10 +206,8 @@ export class GroupPlane {
 
   #receivedEnvelope(link: BusLink, envelope: Envelope): void {
     const { name } = this.world.settings;
-    const isOurLog = envelope.cluster === this.member?.node.store.state.header.cluster;
-    const group = envelope.group ?? (isOurLog ? this.#names.of(link, envelope) : name);
-    if (group === null) this.links.abort(link);
-    else if (group !== name) this.#refuseOtherGroup(link, { ...envelope, group });
+    // A newcomer names no group.
+    if ((envelope.group ?? name) !== name) this.#refuseOtherGroup(link, envelope);
     else if (this.member !== null) this.member.received(link, envelope);
     else this.#answerAsNewcomer(link);
   }
@@ -233,13 +228,13 @@ export class GroupPlane {
   #answerAsNewcomer(link: BusLink): void {
     const { ip, busPort } = this.#settings.description;
     const sender = { cluster: '', generation: { number: 0, id: '' }, from: this.id, process: this.#process };
-    this.links.send(link, encodeFrame({ ...sender, to: '', ip, busPort, message: { type: 'present' } }));
+    const message = { type: 'present' } as const;
+    this.links.send(link, encodeFrame({ ...sender, to: '', ip, busPort, format: FORMAT, message }));
   }
 
   #receivedStanding(link: BusLink, theirs: Standing): void {
     const { member } = this;
     const peer = this.discovery.answered(link, theirs);
-    this.#names.heard(theirs);
     const isOurGroup = theirs.group === this.world.settings.name;
     if (isOurGroup && theirs.node.process !== this.#process) this.discovery.learnAddress(link);
     // A newcomer that has not loaded its data must not look empty.

@@ -128,7 +128,6 @@ export const MessageFlag = {
    * doubt (doubtful.ts).
    */
   withholds: 1 << 21,
-  // 1 << 22 and 1 << 23 are reserved: release 0.2 sets them with durable-replication.
 } as const;
 
 export const ExtensionType = {
@@ -163,7 +162,6 @@ export const KvasirEvent = {
   withheld: 2,
   /** From a primary with outdated data to its replica, without payload: start a manual failover. */
   takeOver: 3,
-  // 4 to 7 are reserved: release 0.2 sends them with durable-replication.
   /** A message of the controller, and the first one on a link for published messages (controller/frames.ts). */
   controller: 8,
   publisher: 9,

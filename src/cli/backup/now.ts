@@ -81,7 +81,7 @@ async function waitForClock(shard: Shard, time: number, waitSeconds: number): Pr
 const readClock = async (shard: Shard): Promise<number> =>
   Number((await shard.info('server')).server_time_usec) / 1000;
 
-/** Returns the second to wait for. Kvasir 0.4 lacks the request, and a user may not be allowed it; the next regular upload serves then. */
+/** Returns the second to wait for. If the user may not request an upload, the next regular one serves. */
 async function request(shard: Shard, waitSeconds: number): Promise<number> {
   const info = await readState(shard);
   const reply = await shard.request(['BGSAVE', 'BACKUP']);

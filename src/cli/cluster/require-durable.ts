@@ -40,8 +40,4 @@ export async function requireSameMode(view: ClusterView, added: Member): Promise
       `${added.name} was not added: the cluster has durable-replication on, and this node does not. ` +
         'Start it with "durable-replication yes", and try again.',
     );
-  if (isControlled && node!.controller === null)
-    throw new ToolError(
-      `${added.name} was not added: its version cannot follow the controller of durable-replication. Upgrade it.`,
-    );
 }

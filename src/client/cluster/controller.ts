@@ -10,8 +10,8 @@ const MOST_VOTERS = 5;
 export interface ControllerState {
   /** Node IDs. */
   readonly voters: readonly string[];
-  /** How many the controller aims at. Null from release 0.3, which does not say. */
-  readonly wantedVoters: number | null;
+  /** How many the controller aims at. */
+  readonly wantedVoters: number;
   /** What holds the node or its shard up, with the way to end that. */
   readonly wait: string | null;
   /** Null while no majority of the voters is reachable. */
@@ -25,7 +25,7 @@ export function parseController(info: Fields): ControllerState | null {
   if (info.durable_voters === undefined) return null;
   return {
     voters: info.durable_voters.split(',').filter((id) => id !== ''),
-    wantedVoters: info.durable_wanted_voters === undefined ? null : Number(info.durable_wanted_voters),
+    wantedVoters: Number(info.durable_wanted_voters),
     wait:
       info.durable_waiting_for === undefined ? null : `${info.durable_waiting_for}. ${info.durable_advice}`,
     leader: info.durable_majority === '1' ? info.durable_leader! : null,

@@ -90,7 +90,7 @@ export function awaitedVoters(nodes: readonly DurableNode[]): string | null {
     if (controller.leader === null) return `${name} does not reach a majority of the voters`;
     const wanted = Math.min(
       votersFor(nodes.length),
-      Math.max(MIN_VOTERS_FOR_FAILOVER, controller.wantedVoters ?? Infinity),
+      Math.max(MIN_VOTERS_FOR_FAILOVER, controller.wantedVoters),
     );
     const voters = nodes.filter(({ id }) => controller.voters.includes(id));
     // A change of voters passes through an even number.
@@ -104,10 +104,9 @@ export function awaitedVoters(nodes: readonly DurableNode[]): string | null {
 
 /**
  * The reason why durable-replication is not yet in force with all voters and all replicas in sync, or null.
- * Also null if a node has it off, or during an upgrade from 0.2.0, since waiting would not help.
+ * Also null if a node has it off, since waiting would not help.
  */
 export function awaitedDurability(nodes: readonly DurableNode[]): string | null {
-  const isUpgrading = nodes.some(({ reason }) => reason?.endsWith('a release without the controller'));
-  if (!nodes.every(hasModeOn) || isUpgrading) return null;
+  if (!nodes.every(hasModeOn)) return null;
   return modeProblems(nodes)[0] ?? syncProblems(nodes)[0] ?? awaitedVoters(nodes);
 }

@@ -28,9 +28,7 @@ export function describeExposures({ all, voters, shards }: Placement): {
   for (const exposure of voters.length < MIN_VOTERS_FOR_FAILOVER ? [] : voterExposures(voters, all)) {
     const problem = `The loss of ${describeDomain(exposure)} would leave no majority of the voters.`;
     if (exposure.isAvoidable)
-      errors.push(
-        `${problem} The controller spreads them once all nodes run this release and answer on the bus.`,
-      );
+      errors.push(`${problem} The controller spreads them once all nodes answer on the bus.`);
     else warnings.push(`${problem} Surviving the loss of any ${exposure.level} takes three.`);
   }
   for (const { name, copies, remedy } of shards) {

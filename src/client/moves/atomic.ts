@@ -4,7 +4,6 @@ import { parseInfo } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { sleep } from '../../base/timers.js';
 import { ranges, type SlotSet } from '../../cluster/view/slot-set.js';
-import { KVASIR_ONLY_PARAMETER } from '../../config/kvasir-only.js';
 import { databases } from '../cluster/keys.js';
 import { type Member, readMember } from '../cluster/view.js';
 import type { Value } from '../connection.js';
@@ -44,12 +43,8 @@ export async function mixesUpDatabases(from: Member, to: Member): Promise<boolea
   return !(await isKvasir(from)) || to.lines.some(({ primaryId }) => primaryId === to.id);
 }
 
-/** Releases before 0.2 do not name themselves in INFO, but have a parameter that Valkey lacks. */
 async function isKvasir({ connection }: Member): Promise<boolean> {
-  if (parseInfo(String(await connection.request(['INFO', 'server']))).kvasir_version !== undefined)
-    return true;
-  const reply = await connection.request(['CONFIG', 'GET', KVASIR_ONLY_PARAMETER]);
-  return Array.isArray(reply) && reply.length > 0;
+  return parseInfo(String(await connection.request(['INFO', 'server']))).kvasir_version !== undefined;
 }
 
 /**

@@ -85,7 +85,7 @@ export class GossipTopology implements Topology {
     }
     const off = nodes.find(({ wantsController }) => wantsController === false);
     if (off !== undefined) {
-      const reason = `node ${off.id} does not have durable-replication on, or runs a release without the controller`;
+      const reason = `node ${off.id} does not have durable-replication on`;
       return { ...common, mode: 'not-in-force', reason };
     }
     const silent = nodes.find((node) => node.wantsController === null || node.is(Flag.fail | Flag.pfail));

@@ -12,7 +12,6 @@
  */
 
 import { command } from '../../base/request.js';
-import { KVASIR_ONLY_PARAMETER } from '../../config/kvasir-only.js';
 import { SHORTEST_GRANT } from '../gossip/slots/doubtful.js';
 import { type EndState, EPOCH, Job, type JobOrigin, LEASE, MOVE_CLOSED, SIZE, syncSlots } from './job.js';
 import { ownersOf } from './ranges.js';
@@ -21,8 +20,6 @@ import type { MigrationWorld, Peer } from './world.js';
 const MAX_REPLY_BYTES = 1024;
 /** How long after the expiry of a grant the target may take to confirm the abort, in ms. */
 const ABORT_GRACE = 1000;
-/** A name and a value, each with a length. */
-const PARAMETER_LINES = 4;
 const MISPLACES_WRITES =
   "The target runs Valkey, whose replicas would put writes into the wrong database after a migration with several databases. Move the slots key by key, as 'kvasir cluster reshard' does";
 
@@ -42,8 +39,8 @@ export class ExportJob extends Job {
   /** From the AUTH option. Dropped once they have been sent. */
   #credentials: Credentials | null = null;
   #awaiting = false;
-  /** What remains of the reply to #identifyTarget(): its first line, or a number of further ones. */
-  #identityLines: 'first' | number = 0;
+  /** What the reply to #identifyTarget() has shown so far; null: no such reply is being read. */
+  #identity: { isKvasir: boolean } | null = null;
   /** When ESTABLISH was sent, and how long its reply took. Later messages queue behind data. */
   #establishSentAt = 0;
   #roundTripMs = 0;
@@ -130,19 +127,23 @@ export class ExportJob extends Job {
       this.#establish();
       return;
     }
-    this.#identityLines = 'first';
-    world.write(this.link, command('CONFIG', 'GET', KVASIR_ONLY_PARAMETER));
+    this.#identity = { isKvasir: false };
+    world.write(this.link, command('INFO', 'server'));
     this.setState('reading-establish-response');
     world.listen(this.link);
   }
 
-  /** A target that refuses the question is given the benefit of the doubt. */
-  #readIdentity(text: string): void {
-    if (this.#identityLines !== 'first') this.#identityLines--;
-    else this.#identityLines = text === '*2' ? PARAMETER_LINES : 0;
-    if (text === '*0') this.fail(MISPLACES_WRITES);
-    else if (this.#identityLines === 0) this.#establish();
-    else this.world.listen(this.link);
+  /** An empty line ends the section. A target that refuses INFO is given the benefit of the doubt. */
+  #readIdentity(text: string, identity: { isKvasir: boolean }): void {
+    const isRefused = text.startsWith('-');
+    identity.isKvasir ||= text.startsWith('kvasir_version:');
+    if (text !== '' && !isRefused) {
+      this.world.listen(this.link);
+      return;
+    }
+    this.#identity = null;
+    if (identity.isKvasir || isRefused) this.#establish();
+    else this.fail(MISPLACES_WRITES);
   }
 
   #establish(): void {
@@ -167,8 +168,8 @@ export class ExportJob extends Job {
       }
       world.log('notice', `Successfully authenticated slot migration ${this.description}`);
       this.#identifyTarget();
-    } else if (this.state === 'reading-establish-response' && this.#identityLines !== 0) {
-      this.#readIdentity(text);
+    } else if (this.state === 'reading-establish-response' && this.#identity !== null) {
+      this.#readIdentity(text, this.#identity);
     } else if (this.state === 'reading-establish-response') {
       if (text.length > MAX_REPLY_BYTES) this.fail('Response to establish job is larger than buffer limit');
       else if (text.startsWith('-')) this.fail(`Received error during handshake to target: ${text}`);

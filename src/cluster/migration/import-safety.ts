@@ -31,7 +31,7 @@ export class ImportSafety {
       .replicaLinks()
       .filter(({ id }) => !known.some((node) => node.id === id && node.failed));
     const done = links.filter(({ online, ackOffset }) => online && ackOffset >= this.#offset);
-    // A replica may connect before the bus knows it, so count the links too. A replica of an old version does
+    // A replica may connect before the bus knows it, so count the links too. A replica of Valkey 8 does
     // not send its ID, so each such link that has caught up stands for one missing replica.
     const wanted = new Set([...known.filter(({ failed }) => !failed), ...links].map(({ id }) => id));
     const missing = [...wanted].filter((id) => id !== '' && !done.some((link) => link.id === id));

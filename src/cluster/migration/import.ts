@@ -75,14 +75,13 @@ export class ImportJob extends Job {
   /** Fails the import before it has evicted a key, unless it fits beside the other imports among `jobs`. */
   estimateReceived(words: readonly string[], jobs: readonly Job[]): void {
     const { world } = this;
-    const [stored, tierable, yes, no] = words.map((word) =>
-      /^\d{1,15}$/.test(word) ? Number(word) : undefined,
-    );
-    if (this.state !== 'receiving-snapshot' || this.#estimate !== null || stored === undefined) return;
+    const [, tierable, yes, no] = words.map((word) => (/^\d{1,15}$/.test(word) ? Number(word) : undefined));
     // Our dictionary may be made of other kinds of values.
-    this.#estimate = (world.compression === 'no' ? no : yes) ?? stored;
-    // An older source does not tell, so its import is tried.
-    this.#tierable = tierable ?? stored;
+    const estimate = world.compression === 'no' ? no : yes;
+    if (this.state !== 'receiving-snapshot' || this.#estimate !== null) return;
+    if (estimate === undefined || tierable === undefined) return;
+    this.#estimate = estimate;
+    this.#tierable = tierable;
     const others = jobs.filter(
       (job): job is ImportJob => job instanceof ImportJob && job !== this && job.inProgress,
     );

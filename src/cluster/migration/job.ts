@@ -61,7 +61,7 @@ export const LEASE = 'kvasir-lease';
 
 /**
  * A SYNCSLOTS CAPA argument before the snapshot, with estimates in bytes: the slots' memory on the source, the part that a tier
- * can hold, and their memory under value-compression yes and no. Older sources send only the first one or two.
+ * can hold, and their memory under value-compression yes and no.
  */
 export const SIZE = 'kvasir-size';
 

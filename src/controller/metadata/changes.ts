@@ -59,13 +59,13 @@ export type Change =
     }
   /** A new incarnation, before a full sync. */
   | { readonly type: 'renew'; readonly incarnation: number; readonly term: number }
-  /** Any change of the shard's `version` withdraws it. Release 0.4 sends none. */
+  /** Any change of the shard's `version` withdraws it. */
   | {
       readonly type: 'switch';
       readonly shard: string;
       readonly term: number;
       readonly to: string;
-      readonly version?: number | undefined;
+      readonly version: number;
     }
   /** `source`: the source's primary. `version`: of the sender's shard, which is the target. */
   | {

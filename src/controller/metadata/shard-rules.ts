@@ -85,7 +85,7 @@ export function renew(draft: Draft, sender: NodeRecord, { incarnation, term }: C
 export function switchPrimary(draft: Draft, sender: NodeRecord, change: ChangeOf<'switch'>): Refusal {
   const shard = draft.shardOf(sender);
   if (!isLedBy(shard, sender.id) || shard.id !== change.shard || shard.term !== change.term) return STALE;
-  if ((change.version ?? shard.version) !== shard.version) return STALE;
+  if (change.version !== shard.version) return STALE;
   if (change.to === sender.id || !shard.inSync.includes(change.to)) return STALE;
   // The primary ends its pause when the target begins to stop, so its log may have grown past the target's.
   if (draft.nodes.get(change.to)!.description.leaving) return STALE;

@@ -27,13 +27,13 @@ export interface Description extends BusAddress {
   readonly machine?: string | undefined;
   /** It has shared-users on. */
   readonly sharesUsers?: boolean | undefined;
-  /** The interval of its pulses, in ms. Release 0.3 neither sends nor answers them. */
+  /** The interval of its pulses, in ms. A record that was rebuilt from nodes.conf, or stored by release 0.3, lacks it. */
   readonly pulse?: number | undefined;
   /** One of its recent fsyncs was slow. */
   readonly slowDisk?: boolean | undefined;
   /** It cannot write its files. */
   readonly failingDisk?: boolean | undefined;
-  /** In a group: it answers `ask-serving`. */
+  /** Set by every node of a group, which answers `ask-serving`. */
   readonly confirms?: boolean | undefined;
   /** In a group: failover-sentinel-port, if it is set. */
   readonly sentinelPort?: number | undefined;

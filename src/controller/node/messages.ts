@@ -24,9 +24,9 @@ export type Message =
       readonly type: 'heartbeat';
       readonly index: number;
       readonly report: Report;
-      readonly timeout?: number | undefined;
+      readonly timeout: number;
       /** On the sender's clock. */
-      readonly sentAt?: number | undefined;
+      readonly sentAt: number;
       readonly suspects?: readonly Suspect[] | undefined;
       /** Before the sender's start entry: its previous process, if that has stopped cleanly. */
       readonly stopped?: string | undefined;
@@ -53,7 +53,7 @@ export type Message =
       readonly type: 'pulse';
       readonly sentAt: number;
       /** The term in which the sender serves as a primary, or 0. */
-      readonly term?: number | undefined;
+      readonly term: number;
       readonly caughtUp?: readonly string[] | undefined;
     }
   | { readonly type: 'echo'; readonly sentAt: number }
@@ -95,9 +95,9 @@ export interface Envelope extends BusAddress {
   readonly process: string;
   /** The node that the sender expects at this address; '' for any. */
   readonly to: string;
-  /** The name of the sender's group. Clusters and release 0.3 send none. */
+  /** The name of the sender's group. Clusters and newcomers send none. */
   readonly group?: string | undefined;
-  /** FORMAT, from a node that follows a log. Release 0.3 sends none. */
+  /** FORMAT. A node of release 0.8 omits it while it follows no log. */
   readonly format?: number | undefined;
   readonly message: Message;
 }

@@ -94,7 +94,6 @@ export class Router {
       return;
     }
     peers.heard(connection, envelope);
-    if (this.parts.users.refuses(envelope)) return;
     // A node may lead the controller before its new process is recorded.
     const isLeading =
       message.type === 'update' || (message.type === 'raft' && message.raft.body.type === 'append');

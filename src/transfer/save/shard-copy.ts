@@ -53,8 +53,8 @@ export async function saveShard(shard: Shard, context: CopyContext): Promise<num
 }
 
 /**
- * A snapshot on disk would overwrite the server's RDB file, or share a save that lacks the latest writes. Except on Kvasir after
- * 0.7.0, the first SYNC starts a replication backlog, which counts against maxmemory.
+ * A snapshot on disk would overwrite the server's RDB file, or share a save that lacks the latest writes. Except on Kvasir, the
+ * first SYNC starts a replication backlog, which counts against maxmemory.
  */
 async function allowsSnapshot(shard: Shard): Promise<boolean> {
   const info = await shard.info('default');

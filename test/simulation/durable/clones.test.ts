@@ -64,19 +64,6 @@ describe.each(['primary', 'replica'])('a copy of a %s', (role) => {
   });
 });
 
-test("a copy of the leader cannot take over from nodes that report no leader's confirmation, as in release 0.4", () => {
-  const { simulation, primary } = steadyShard('group');
-  for (const { node } of simulation.hosts)
-    Object.defineProperty(node.session, 'confirmedAgo', { value: undefined });
-  const twin = primary.clone();
-  twin.start();
-  simulation.run(1000);
-  const outcomes: unknown[] = [];
-  twin.server.deliver(() => twin.node.operations.takeOver((refusal) => outcomes.push(refusal)));
-  simulation.until('the outcome', () => outcomes.length > 0, 20_000);
-  expect(outcomes).toEqual([expect.stringContaining('Another process')]);
-});
-
 test('a node that only cannot reach the leader starts no generation', () => {
   const { simulation, primary, replicas } = steadyShard('group');
   const [replica] = replicas;

@@ -66,18 +66,6 @@ test('a new node takes the users of the cluster, and one with other users is ref
   expect(other.node.store.state.nodes.size).toBe(1);
 });
 
-test('a member that returns with an older release is refused', () => {
-  const { simulation, replica } = cluster(1, 2, { sharesUsers: true });
-  replica.crash();
-  replica.start();
-  const { peers } = replica.node;
-  const envelope = peers.envelope.bind(peers);
-  peers.envelope = (to, message) => ({ ...envelope(to, message), format: undefined });
-  logged(simulation, 'its release cannot share users');
-  simulation.run(5000);
-  expect(replica.node.store.isRegistered).toBe(false);
-});
-
 test('users change again after a TAKEOVER, and the nodes that return follow', () => {
   const { simulation, primary, replica } = cluster(1, 2, { sharesUsers: true });
   change(simulation, primary);

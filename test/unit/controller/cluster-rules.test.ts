@@ -287,7 +287,7 @@ describe('the voters', () => {
 
   test('of two nodes follow the primary role', () => {
     const topology = Topology.of('ab');
-    topology.ask('a', { type: 'switch', shard: 'A', term: 1, to: 'b' });
+    topology.ask('a', topology.switchTo('b'));
     expect(steps(topology, 'a')).toEqual(['ab', 'to b']);
   });
 });

@@ -10,7 +10,7 @@ import { decodeSaved, encodeChange, encodeSaved } from '../../../src/controller/
 import { integer, parseAs, tagged } from '../../../src/controller/guards.js';
 import { found } from '../../../src/controller/metadata/cluster-rules.js';
 import type { LogEntry, ShardRecord } from '../../../src/controller/metadata/state.js';
-import type { Envelope, Message } from '../../../src/controller/node/messages.js';
+import { type Envelope, FORMAT, type Message } from '../../../src/controller/node/messages.js';
 import { firstSaved, replay, type SavedChange } from '../../../src/controller/node/storage/saved.js';
 import { storeLocal } from '../../../src/controller/stored-copy.js';
 import { ControllerFile } from '../../../src/node/controller-file.js';
@@ -39,7 +39,17 @@ function edit(fields: Partial<ShardRecord>): LogEntry {
 
 function envelopeOf(message: Message): Envelope {
   const { cluster, generation } = IMAGE.header;
-  return { cluster, generation, from: A, process: A, to: B, ip: '10.0.0.1', busPort: 16379, message };
+  return {
+    cluster,
+    generation,
+    from: A,
+    process: A,
+    to: B,
+    ip: '10.0.0.1',
+    busPort: 16379,
+    format: FORMAT,
+    message,
+  };
 }
 
 function append(prevIndex: number, ...entries: LogEntry[]): Message {
@@ -49,7 +59,13 @@ function append(prevIndex: number, ...entries: LogEntry[]): Message {
 
 const MESSAGES: Message[] = [
   append(1, entry(2), entry(3)),
-  { type: 'heartbeat', index: 1, report: { stoppedIn: 0, term: 1, offset: 5, complete: true } },
+  {
+    type: 'heartbeat',
+    index: 1,
+    timeout: 5000,
+    sentAt: 1,
+    report: { stoppedIn: 0, term: 1, offset: 5, complete: true },
+  },
   {
     type: 'request',
     change: { type: 'command', number: 1, command: { type: 'add-slots', slots: [[1, 2]] } },
@@ -65,7 +81,8 @@ function* mistyped<T>(value: T): Generator<T> {
   const copy = structuredClone(value);
   for (const [parent, key] of placesIn(copy)) {
     const original = parent[key];
-    for (const wrong of [undefined, -1, 0.5, 2 ** 53, [{}], typeof original === 'boolean' ? 'true' : true]) {
+    const tooLarge = key === 'timeout' ? 2 ** 64 : 2 ** 53;
+    for (const wrong of [undefined, -1, 0.5, tooLarge, [{}], typeof original === 'boolean' ? 'true' : true]) {
       parent[key] = wrong;
       yield copy;
     }
@@ -80,6 +97,15 @@ describe('a frame', () => {
     const envelope = envelopeOf(message);
     expect(decodeFrame(encodeFrame(envelope))).toEqual(envelope);
     for (const wrong of mistyped(envelope)) expect(decodeFrame(frameOf(wrong))).toBeNull();
+  });
+
+  test('without a format is refused, except for the answers of a node that follows no log', () => {
+    const passesBare = (message: Message) =>
+      decodeFrame(frameOf({ ...envelopeOf(message), format: undefined })) !== null;
+    expect(MESSAGES.filter(passesBare)).toEqual([]);
+    expect(passesBare({ type: 'present' })).toBe(true);
+    expect(passesBare({ type: 'want-state' })).toBe(true);
+    expect(passesBare({ type: 'gossip', ended: null })).toBe(true);
   });
 
   test('may have fields of a later release, but no unknown type', () => {

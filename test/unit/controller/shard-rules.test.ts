@@ -118,7 +118,7 @@ describe('a new incarnation for a full sync', () => {
   test.each<[string, (topology: Topology) => unknown, string?, number?]>([
     ['while the primary is down', (topology) => topology.setHealth('a', 'gone')],
     ['in a term without a primary', (topology) => topology.restart('a'), 'b', 2],
-    ['in a later term', (topology) => topology.ask('a', { type: 'switch', shard: 'A', term: 1, to: 'c' })],
+    ['in a later term', (topology) => topology.ask('a', topology.switchTo('c'))],
     ['a second time', (topology) => topology.ask('b', { type: 'renew', incarnation: 1, term: 1 })],
     ['to the primary', () => {}, 'a'],
   ])('is not granted %s', (_, before, node = 'b', term = 1) => {
@@ -129,11 +129,9 @@ describe('a new incarnation for a full sync', () => {
 });
 
 describe('a switch', () => {
-  const switchTo = (to: string, term = 1, shard = 'A'): Change => ({ type: 'switch', shard, term, to });
-
   test('begins a term with the same set and a new epoch', () => {
     const topology = Topology.of('abc');
-    topology.ask('a', switchTo('b'));
+    topology.ask('a', topology.switchTo('b'));
     expect(topology.roles('a')).toBe('b [abc] ()');
     expect(topology.shardOf('a')).toMatchObject({ term: 2, epoch: 2 });
   });
@@ -141,23 +139,23 @@ describe('a switch', () => {
   test('to a node outside the set is refused', () => {
     const topology = Topology.of('abc');
     topology.restart('b');
-    expect(topology.ask('a', switchTo('b'))).toBe(STALE);
+    expect(topology.ask('a', topology.switchTo('b'))).toBe(STALE);
   });
 
   test('to a member that has begun to stop is refused', () => {
     const topology = Topology.of('abc');
     topology.describe('b', { leaving: true });
-    expect(topology.ask('a', switchTo('b'))).toBe(STALE);
+    expect(topology.ask('a', topology.switchTo('b'))).toBe(STALE);
     expect(topology.roles('a')).toBe('a [abc] ()');
   });
 
   test('is refused from a replica, and from another term or shard of the primary', () => {
     const topology = Topology.of('abc');
-    expect(topology.ask('c', switchTo('b'))).toBe(STALE);
-    expect(topology.ask('a', switchTo('b', 1, 'X'))).toBe(STALE);
-    topology.ask('a', switchTo('b'));
-    topology.ask('b', switchTo('a', 2));
-    expect(topology.ask('a', switchTo('b'))).toBe(STALE);
+    expect(topology.ask('c', topology.switchTo('b'))).toBe(STALE);
+    expect(topology.ask('a', topology.switchTo('b', 1, 'X'))).toBe(STALE);
+    topology.ask('a', topology.switchTo('b'));
+    topology.ask('b', topology.switchTo('a', 2));
+    expect(topology.ask('a', topology.switchTo('b'))).toBe(STALE);
   });
 });
 

@@ -86,6 +86,11 @@ export class Topology {
     return { type: 'set-in-sync', shard: id, version, replicas, belowMinimum };
   }
 
+  /** A switch within the shard of node `a`, at its current version. */
+  switchTo(to: string, term = 1, shard = 'A'): Change {
+    return { type: 'switch', shard, term, to, version: this.shardOf('a').version };
+  }
+
   setHealth(id: string, health: Health): void {
     this.edit((draft) => draft.updateNode(id, { health }));
   }

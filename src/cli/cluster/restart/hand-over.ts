@@ -133,12 +133,6 @@ async function waitForSuccessor(
   return problem === null ? successor : fail(problem);
 }
 
-/** A replica of 0.2.0 also denies being in sync while there is no in-sync set, as during an upgrade. */
-function isExcluded(info: Awaited<ReturnType<typeof readInfo>>): boolean {
-  const hasSet = info.durable_majority !== undefined || info.durable_replication !== 'not-in-force';
-  return hasSet && info.durable_in_sync === '0';
-}
-
 /** The in-sync replica with the greatest offset. `history` is the primary's replication ID. */
 async function bestReplica(replicas: readonly Member[], history: string | undefined): Promise<Member | null> {
   const states = await Promise.all(
@@ -146,7 +140,7 @@ async function bestReplica(replicas: readonly Member[], history: string | undefi
   );
   const [best] = states
     .filter(({ info }) => info.master_link_status === 'up' && info.master_replid === history)
-    .filter(({ info }) => !(Number(info.replica_failed_commands) > 0) && !isExcluded(info))
+    .filter(({ info }) => !(Number(info.replica_failed_commands) > 0) && info.durable_in_sync !== '0')
     .sort((a, b) => Number(b.info.slave_repl_offset) - Number(a.info.slave_repl_offset));
   return best?.member ?? null;
 }

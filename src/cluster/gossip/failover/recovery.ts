@@ -121,8 +121,8 @@ export class Recovery {
       return;
     }
     if (now < this.#nextRequest || !hasReported(replica)) return;
-    // Valkey and earlier releases ignore the request. They start an election only when their primary has
-    // failed, so we send a FAIL message about ourselves.
+    // Valkey ignores the request. It starts an election only when its primary has failed, so we send a FAIL
+    // message about ourselves.
     if (this.#nextRequest !== 0 && replica.candidacy === 0) sender.fail(myself.id);
     sender.module(replica, KVASIR_MODULE, KvasirEvent.takeOver, Buffer.alloc(0));
     this.#nextRequest = now + REQUEST_RETRY + world.random(REQUEST_RETRY);

@@ -72,8 +72,7 @@ export class Takeover {
     // A majority that answers will elect a leader.
     if (world.now() - this.#began < (hasMajority ? commandTimeout(world.settings.nodeTimeout) : survey))
       return 'waiting';
-    // Release 0.4 reports no confirmation, but its nodes still name our original as their leader.
-    if (this.#hasLeader || (!isConnected && this.session.hasTwin)) return 'refused';
+    if (this.#hasLeader) return 'refused';
     world.log('warning', 'No majority of voters answers. Starting a new generation of the controller.');
     store.update({ inherited: null, processes: [store.process] });
     const founder = { id: store.id, process: store.process, description };

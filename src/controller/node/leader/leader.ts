@@ -66,7 +66,7 @@ export class Leader {
     const mayEnd = this.store.state.nodes.get(from)?.description.durable === false;
     if (this.liveness.heard(process, connection, message) || mayEnd) this.hurry();
     if (message.stopped !== undefined && this.liveness.stopped(from, message.stopped)) this.hurry();
-    const confirmedAt = Math.max(0, Math.floor((message.sentAt ?? 0) - this.store.raft.majoritySilence));
+    const confirmedAt = Math.max(0, Math.floor(message.sentAt - this.store.raft.majoritySilence));
     this.#subscribers.answer(
       connection,
       { node: from, process, index: message.index },

@@ -59,7 +59,7 @@ export class Liveness {
   heard(
     id: string,
     connection: Connection,
-    { report, index, timeout = 0, suspects = NO_SUSPECTS }: MessageOf<'heartbeat'>,
+    { report, index, timeout, suspects = NO_SUSPECTS }: MessageOf<'heartbeat'>,
   ): boolean {
     const process = this.#of(id);
     const old = process.report;

@@ -82,13 +82,10 @@ export class NodeDeparture implements Departure {
     return this.role.stance.kind === 'replica' && myShard!.inSync.includes(id) ? 'brief' : 'none';
   }
 
-  /** The state calls a node up until the node timeout, so we send pulses of our own. Release 0.3 answers none. */
+  /** The state calls a node up until the node timeout, so we send pulses of our own. */
   #answers(node: NodeRecord): boolean {
     const { table } = this;
-    return (
-      node.description.pulse === undefined ||
-      (table.of(node).heardAt >= this.#since && !table.isUnresponsive(node))
-    );
+    return table.of(node).heardAt >= this.#since && !table.isUnresponsive(node);
   }
 
   /** A primary that stays commits nothing until it has dropped its candidates, and that needs a majority. */

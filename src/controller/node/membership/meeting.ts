@@ -137,7 +137,7 @@ export class Meeting {
     }
     this.world.log(
       'warning',
-      `Refusing to meet ${nameOf(address)}: it does not follow the controller. Give it Kvasir 0.3 or newer with ` +
+      `Refusing to meet ${nameOf(address)}: it does not follow the controller. Run it on Kvasir with ` +
         'durable-replication yes, or set durable-replication no on every node of this cluster.',
     );
   }

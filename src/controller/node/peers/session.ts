@@ -208,7 +208,7 @@ export class Session {
   received(
     connection: Connection,
     { from, process }: Envelope,
-    { entries, image, offsets, deadlock, confirmedAt }: MessageOf<'update'>,
+    { entries, image, offsets, deadlock, confirmedAt = -Infinity }: MessageOf<'update'>,
   ): void {
     const { store, world } = this;
     if (image !== null) store.advanceTo(image);
@@ -229,8 +229,7 @@ export class Session {
     if (offsets.length === 0) return;
     this.offsets = new Map(offsets);
     this.#deadlock = deadlock;
-    // A leader of release 0.3 gives no time, and replaces a primary only after the node timeout.
-    this.confirmedAt = Math.max(this.confirmedAt, Math.min(confirmedAt ?? Infinity, this.heardAt));
+    this.confirmedAt = Math.max(this.confirmedAt, Math.min(confirmedAt, this.heardAt));
   }
 
   redirected(from: string, leader: string | null): void {

@@ -59,8 +59,7 @@ export class Lease {
     const { data, settings } = this.world;
     const now = this.world.now();
     const pulse = pulseInterval(settings.nodeTimeout);
-    // A node of release 0.3 reports no lost host, so it is elected only after the node timeout.
-    const nodes = electable.filter(({ description }) => hasPulses && description.pulse !== undefined);
+    const nodes = hasPulses ? electable : [];
     this.#track(nodes, links, now);
     const rivals = nodes.filter(({ description }) => !description.noFailover);
     const confirmedAt = Math.min(...rivals.map(({ id }) => lastConfirmation(this.#followers.get(id)!)));

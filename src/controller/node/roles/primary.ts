@@ -132,9 +132,7 @@ export class Primary {
         return connection === undefined && stage === 'connecting';
       if (connection.online && connection.silentMs < LONGEST_ACK_GAP) return true;
       // During a full sync, only its echoes show that it runs.
-      return (
-        description.pulse !== undefined && state.header.used && !this.contacts.table.isUnresponsive(node)
-      );
+      return state.header.used && !this.contacts.table.isUnresponsive(node);
     });
   }
 

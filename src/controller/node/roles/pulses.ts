@@ -80,7 +80,7 @@ export class Pulses {
   ): void {
     const { peers, table } = this.contacts;
     const { stance } = this.role;
-    if (term !== undefined) table.serves(process, term);
+    table.serves(process, term);
     if (caughtUp !== undefined) this.caughtUp = { nodes: caughtUp, at: this.world.now() };
     const follows = stance.kind === 'replica' && stance.replica.primary === from;
     peers.reply(connection, follows ? { type: 'echo', sentAt } : { type: 'present' });
@@ -115,20 +115,20 @@ export class Pulses {
     this.#sentAt = now;
     for (const id of ids) {
       const node = this.store.state.nodes.get(id);
-      if (node?.description.pulse === undefined) continue;
+      if (node === undefined) continue;
       peers.send(id, pulse);
       table.pulsed(node.process);
     }
     leading?.lease.renewIfUnconfirmed();
   }
 
-  /** Asks for the term if no pulse brings it: the primary cannot dial us, or is of release 0.4. Returns when to look again. */
+  /** Asks for the term if no pulse brings it, because the primary cannot dial us. Returns when to look again. */
   #askPrimary(now: number, interval: number): number {
     const { peers, table } = this.contacts;
     const { id, state } = this.store;
     const shard = this.#shard;
     const primary = shard?.led && shard.primary !== id ? state.nodes.get(shard.primary) : undefined;
-    if (!primary?.description.confirms) return Infinity;
+    if (primary === undefined) return Infinity;
     const dueAt = Math.max(
       this.#askedAt + interval,
       table.of(primary).servingAt + SILENT_PULSES * table.pulseOf(primary),

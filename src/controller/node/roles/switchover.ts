@@ -133,10 +133,7 @@ export class Switchover {
   #isRunning(id: string, { to, since, isWanted }: Switch): boolean {
     const node = this.store.state.nodes.get(id);
     if (node === undefined || (isWanted && id === to)) return node !== undefined;
-    if (node.description.pulse !== undefined)
-      return this.contacts.table.of(node).echoedAt >= Math.floor(since);
-    // Release 0.3 has no echoes. The silence of its link is counted in whole seconds.
-    return this.world.now() - since > (this.replicas.linkOf(id)?.silentMs ?? Infinity) + 1000;
+    return this.contacts.table.of(node).echoedAt >= Math.floor(since);
   }
 
   #proceed({ id, term, version, inSync }: ShardRecord, isLeaving: boolean): void {

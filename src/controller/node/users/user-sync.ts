@@ -4,7 +4,6 @@ import type { Command, Refusal } from '../../metadata/changes.js';
 import { addressOf, type NodeRecord, type UserLines } from '../../metadata/state.js';
 import { digestOf, isAwaited, offerOf, USERS_CHANGED, wantsSharing } from '../../metadata/user-rules.js';
 import { type CommandQueue, NO_MAJORITY, NOT_A_MEMBER } from '../commands/command-queue.js';
-import type { Envelope, Message } from '../messages.js';
 import type { Peers } from '../peers/peers.js';
 import type { Session } from '../peers/session.js';
 import type { Store } from '../storage/store.js';
@@ -21,8 +20,6 @@ const MAX_BYTES = 2 ** 20;
 const TOO_LARGE = 'Shared users and roles may take at most 1 MiB';
 const UNAVAILABLE = 'Shared users cannot change while this node loads or reaches no majority of the voters';
 const ENDED = 'This node has left the controller. The change may or may not have taken effect';
-/** Nodes that follow no log send these, without `format`. */
-const HARMLESS: readonly Message['type'][] = ['present', 'gossip', 'want-state'];
 
 const isTooLarge = (lines: UserLines): boolean => Buffer.byteLength(JSON.stringify(lines)) > MAX_BYTES;
 
@@ -45,7 +42,6 @@ export class UserSync implements UsersController {
   #repeatAt = 0;
   #difference: string | null = null;
   #wasShared: boolean;
-  #refusedProcess = '';
 
   constructor(
     private readonly world: ControllerWorld,
@@ -98,16 +94,6 @@ export class UserSync implements UsersController {
 
   edit(edit: UserEdit): void {
     if (this.#edits.push(edit) === 1) this.#progressAt = this.world.now();
-  }
-
-  /** An older release would drop the users from the state, and admit clients by its own. */
-  refuses({ format, from, process, message }: Envelope): boolean {
-    if (format !== undefined || this.parts.store.state.users === null || HARMLESS.includes(message.type))
-      return false;
-    if (process !== this.#refusedProcess)
-      this.world.log('warning', `Refusing node ${from}: its release cannot share users. Upgrade it.`);
-    this.#refusedProcess = process;
-    return true;
   }
 
   answerComparison(connection: Connection): void {
