@@ -97,47 +97,46 @@ test('without a place for the copy, only --no-undo deletes', async () => {
   expect(await copy(['--flush', '--no-undo'], '/dev/null/x')).toMatchObject({ code: 0 });
 });
 
-test.each(['undo-snapshot', 'undo-scan'])(
-  'the %s of 0.8.0 is restored whole, and its empty copy too',
-  async (name) => {
-    const { client, address } = await startServer('Kvasir');
-    const restore = async (fixture: string) => {
-      const directory = join(import.meta.dirname, '../fixtures/release-0.8.0', fixture);
-      const args = [
-        'backup',
-        'restore',
-        directory,
-        address,
-        '--flush',
-        '--replace',
-        '--undo-dir',
-        temporaryDirectory(),
-      ];
-      expect(await startTool(args).ended).toEqual({
-        code: 0,
-        output: expect.stringContaining('complete and verified'),
-      });
-    };
-    await run(client, 'SET added 1');
-    await restore(name);
-    const expected = {
-      DBSIZE: 6,
-      'MGET string expiring': ['old', 'old'],
-      'PEXPIRETIME expiring': 4e12,
-      'LRANGE list 0 -1': ['a', 'b'],
-      'HPEXPIRETIME hash FIELDS 1 tag': [4e12],
-      'XREADGROUP GROUP g c STREAMS stream >': [['stream', [['1-1', ['f', 'v']]]]],
-      'JSON.GET json': '{"a":[1]}',
-      'FT.SEARCH idx @tag:{x} NOCONTENT': [1, 'hash'],
-      'FCALL f 0': 1,
-      'SELECT 2': 'OK',
-      'SMEMBERS set': ['m'],
-    };
-    expect(await run(client, ...Object.keys(expected))).toEqual(Object.values(expected));
-    await restore('undo-empty');
-    expect(await client.send('DBSIZE')).toBe(0);
-  },
-);
+test.each(
+  ['0.8.0', '0.9.0'].flatMap((release) => ['undo-snapshot', 'undo-scan'].map((name) => [name, release])),
+)('the %s of %s is restored whole, and its empty copy too', async (name, release) => {
+  const { client, address } = await startServer('Kvasir');
+  const restore = async (fixture: string) => {
+    const directory = join(import.meta.dirname, `../fixtures/release-${release}`, fixture);
+    const args = [
+      'backup',
+      'restore',
+      directory,
+      address,
+      '--flush',
+      '--replace',
+      '--undo-dir',
+      temporaryDirectory(),
+    ];
+    expect(await startTool(args).ended).toEqual({
+      code: 0,
+      output: expect.stringContaining('complete and verified'),
+    });
+  };
+  await run(client, 'SET added 1');
+  await restore(name);
+  const expected = {
+    DBSIZE: 6,
+    'MGET string expiring': ['old', 'old'],
+    'PEXPIRETIME expiring': 4e12,
+    'LRANGE list 0 -1': ['a', 'b'],
+    'HPEXPIRETIME hash FIELDS 1 tag': [4e12],
+    'XREADGROUP GROUP g c STREAMS stream >': [['stream', [['1-1', ['f', 'v']]]]],
+    'JSON.GET json': '{"a":[1]}',
+    'FT.SEARCH idx @tag:{x} NOCONTENT': [1, 'hash'],
+    'FCALL f 0': 1,
+    'SELECT 2': 'OK',
+    'SMEMBERS set': ['m'],
+  };
+  expect(await run(client, ...Object.keys(expected))).toEqual(Object.values(expected));
+  await restore('undo-empty');
+  expect(await client.send('DBSIZE')).toBe(0);
+});
 
 test('--flush deletes nothing if the source is lost while the target is saved', async () => {
   const { source, client, copy } = await start();

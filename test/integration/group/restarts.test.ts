@@ -2,9 +2,10 @@
 
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { NO_START } from '../../support/errors.js';
 import {
+  errorOf,
   GroupNode,
   groupNodes,
   groupOptions,
@@ -39,6 +40,28 @@ test.each(FIXTURES)('a durable cluster of release %s that was %s opens whole', a
   copyFixture(`${release}/cluster-${how}`, node);
   await node.start([...AOF, '--cluster-enabled', 'yes', '--durable-replication', 'yes']);
   await holdsFixture(node);
+});
+
+test('a group of release 0.8.0 keeps its shared users', async () => {
+  const node = await GroupNode.create();
+  copyFixture('0.8.0/group-shared-users', node);
+  await node.start(groupOptions([node], ...AOF, '--shared-users', 'yes', '--cluster-bus-password', 'bus'));
+  await holdsFixture(node);
+  const client = await node.connect();
+  onTestFinished(() => client.close());
+  expect(await client.send('AUTH', 'app', 'example')).toBe('OK');
+  expect(await client.send('LPUSH', 'queue:1', 'job')).toBe(1);
+  expect(errorOf(await client.send('GET', 'counter'))).toContain('NOPERM');
+});
+
+test('a directory that release 0.9.0 has marked as a copy stays apart, with its data', async () => {
+  const node = await GroupNode.create();
+  copyFixture('0.9.0/group-copy', node);
+  await node.start(groupOptions([node], ...AOF));
+  await expect
+    .poll(async () => (await node.info()).durable_waiting_for)
+    .toContain('this directory is a copy');
+  expect((await node.info()).db0).toMatch(/^keys=2,/);
 });
 
 test('a rolling restart with an AOF needs no full sync', async () => {

@@ -1,10 +1,12 @@
 /** Files written by earlier releases load completely. */
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createServer } from 'kvasir';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePort, KvasirProcess, type ProcessSettings } from '../../support/kvasir-process.js';
 import { RespError } from '../../support/resp-client.js';
+import { KVASIR, ToolProcess } from '../../support/tool-process.js';
 
 function copyFixture(name: string, release = '0.1.0') {
   const directory = mkdtempSync(join(tmpdir(), 'kvasir-release-'));
@@ -89,6 +91,7 @@ async function openNode(release: string, ...options: string[]) {
     '600000',
   ];
   const client = await open(directory, [...cluster, ...options], { port });
+  if (options.includes('--requirepass')) await client.send('AUTH', 'example');
   rmSync(path);
   expect(await client.send('CLUSTER', 'SAVECONFIG')).toBe('OK');
   const withoutLinkState = (text: string) => text.replace(/\d+ \d+ (\d+) (dis)?connected/g, '$1');
@@ -239,4 +242,52 @@ test('a primary of 0.7.0 with `aof-recent` keeps its AOF, which has no offset to
   expect(before).toMatch(/ durability aof-recent\n$/);
   expect(after.replace(/ durability aof-written:.*/, '')).toBe(before.replace(/ durability .*/, ''));
   expect(await client.send('CLUSTER', 'COUNTKEYSINSLOT', 3300)).toBe(2);
+});
+
+describe('release 0.8.0', () => {
+  test('slots that were offered to the target of a migration are in doubt, and leave the line', async () => {
+    const { before, after } = await openNode('0.8.0');
+    expect(before).toMatch(/ 0-8191\n.* doubtfulSlots 100-199\n$/s);
+    expect(after).toBe(before.replace(' 0-8191', ' 0-99 200-8191'));
+  });
+
+  test.each([
+    ['cluster', 'Cluster ready'],
+    ['group', 'Group ready'],
+  ])('the directory of `kvasir %s start` keeps its data and parameters', async (kind, ready) => {
+    const directory = copyFixture(`local-${kind}`, '0.8.0');
+    const [port, bus] = [await freePort(), await freePort()];
+    const path = join(directory, `${kind}.json`);
+    writeFileSync(path, readFileSync(path, 'utf8').replace(': 7000', `: ${port}`));
+    renameSync(join(directory, '7000'), join(directory, `${port}`));
+    const tool = new ToolProcess([...KVASIR, kind, 'start', '--dir', directory, '--', '--cluster-port', bus]);
+    await tool.printed(ready);
+    const cli = new ToolProcess([...KVASIR, 'cli', '-p', port, '-a', 'example']);
+    expect((await cli.finish('get a\nconfig get hz\n')).stdout).toBe('1\nhz\n20\n');
+    expect(await tool.kill('SIGINT')).toMatchObject({ code: 0 });
+  });
+});
+
+describe('release 0.9.0', () => {
+  async function orderIn(dir: string, options: object) {
+    const server = createServer({ dir, loglevel: 'nothing', ...options });
+    await server.listen();
+    return server.call('GET', 'order').finally(() => server.close({ save: false }));
+  }
+
+  test('an embedded server finds the AOF that is named after its dbfilename', async () => {
+    expect(await orderIn(copyFixture('embedded', '0.9.0'), { dbfilename: 'app.rdb' })).toBe('new');
+  });
+
+  test('a snapshot records that the AOF beside it is older', async () => {
+    const directory = copyFixture('newer-snapshot', '0.9.0');
+    await expect(orderIn(directory, { appendonly: true })).rejects.toThrow('with the AOF off');
+    expect(await orderIn(directory, { appendonly: false })).toBe('new');
+  });
+
+  test('nodes.conf with `busPassword` starts with the password of the server alone', async () => {
+    const { before, after } = await openNode('0.9.0', '--requirepass', 'example');
+    expect(before).toMatch(/ busPassword 1\n$/);
+    expect(after).toBe(before);
+  });
 });
