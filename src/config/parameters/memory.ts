@@ -46,7 +46,8 @@ export const memory = [
     origin: 'kvasir',
   }),
   choice('value-compression', VALUE_COMPRESSIONS, 'no', {
-    description: 'Keep strings [compressed](../guides/less-memory.md#compress-strings) in memory, at a cost in CPU time.',
+    description:
+      'Keep strings [compressed](../guides/less-memory.md#compress-strings) in memory, at a cost in CPU time.',
     origin: 'kvasir',
     flags: IMMUTABLE,
   }),
