@@ -256,8 +256,9 @@ bool EpollHub::dispatch(int n) {
     w->poller->waking_ = true;
     const AccountScope scope(w->poller->account_);
     // An error or EOF counts as readable. A read reports it after the data that preceded it.
-    w->target->on_ready((ready & ~static_cast<uint32_t>(EPOLLOUT)) != 0, (ready & EPOLLOUT) != 0,
-                        (ready & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0);
+    w->target->on_ready({.readable = (ready & ~static_cast<uint32_t>(EPOLLOUT)) != 0,
+                         .writable = (ready & EPOLLOUT) != 0,
+                         .ended = (ready & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0});
   }
   return node;
 }

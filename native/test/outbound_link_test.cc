@@ -37,7 +37,9 @@ class OnePoller final : public Poller {
     if (target_ == nullptr) return;
     pollfd p{fd_, static_cast<short>(POLLIN | (write_ ? POLLOUT : 0)), 0};
     if (::poll(&p, 1, 20) <= 0) return;
-    target_->on_ready((p.revents & ~POLLOUT) != 0, (p.revents & POLLOUT) != 0, (p.revents & POLLHUP) != 0);
+    target_->on_ready({.readable = (p.revents & ~POLLOUT) != 0,
+                       .writable = (p.revents & POLLOUT) != 0,
+                       .ended = (p.revents & POLLHUP) != 0});
     write_ = false;
   }
 

@@ -6,12 +6,19 @@
 
 namespace kvasir {
 
+struct Readiness {
+  bool readable = false;
+  bool writable = false;
+  // The peer has shut down or the connection has failed. `readable` is then set too, and a read reports the
+  // end after all earlier input.
+  bool ended = false;
+};
+
 class Pollable {
  public:
   virtual ~Pollable() = default;
-  // Called by the loop; the object must stay alive until Poller::remove. ended: the peer has shut down or the
-  // connection has failed. `readable` is then set too, and a read reports the end after all earlier input.
-  virtual void on_ready(bool readable, bool writable, bool ended) = 0;
+  // Called by the loop; the object must stay alive until Poller::remove.
+  virtual void on_ready(Readiness ready) = 0;
 };
 
 class Poller {

@@ -91,11 +91,11 @@ void Reactor::shutdown() {
   connections_.free_closed();
 }
 
-void Reactor::on_ready(Connection& c, bool readable, bool writable, bool ended) {
+void Reactor::on_ready(Connection& c, Readiness ready) {
   // If the connection has ended, the write is tried too: after a TCP reset it fails, which closes the
   // connection.
-  if ((writable || ended) && c.writing) writer_.on_writable(c);
-  if (readable && !c.closing) reader_.on_readable(c, ended);
+  if ((ready.writable || ready.ended) && c.writing) writer_.on_writable(c);
+  if (ready.readable && !c.closing) reader_.on_readable(c, ready.ended);
 }
 
 void Reactor::on_output(Connection& c) {

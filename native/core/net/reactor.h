@@ -95,7 +95,7 @@ class Reactor final : private ConnectionHandler {
   void wake_for_deadlines();
 
   // ConnectionHandler
-  void on_ready(Connection& c, bool readable, bool writable, bool ended) override;
+  void on_ready(Connection& c, Readiness ready) override;
   void on_output(Connection& c) override;
   void on_rerun(Connection& c) override { runner_.rerun(c); }
   void on_unblocked(Connection& c) override { runner_.unblocked(c); }

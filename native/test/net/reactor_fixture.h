@@ -42,8 +42,9 @@ class PollPoller final : public Poller {
     for (size_t i = 0; i < fds.size(); i++) {
       const short ready = fds[i].revents;
       if (ready == 0 || watches_[i]->target == nullptr) continue;
-      watches_[i]->target->on_ready((ready & ~POLLOUT) != 0, (ready & POLLOUT) != 0,
-                                    (ready & (POLLRDHUP | POLLHUP | POLLERR)) != 0);
+      watches_[i]->target->on_ready({.readable = (ready & ~POLLOUT) != 0,
+                                     .writable = (ready & POLLOUT) != 0,
+                                     .ended = (ready & (POLLRDHUP | POLLHUP | POLLERR)) != 0});
     }
   }
   void wake() override {}

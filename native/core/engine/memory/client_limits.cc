@@ -21,7 +21,6 @@ constexpr size_t kUnauthenticatedOutput = 1024;
 // Output that exceeds maxmemory-clients by more is not worth completing.
 constexpr size_t kSocketBufferBytes = size_t{8} << 20;
 
-constexpr int64_t kReplyCopiesPercent = 25;
 // Near their bound, copies are summed again after this fraction of it.
 constexpr size_t kSumsPerBound = 16;
 

@@ -19,6 +19,9 @@ namespace kvasir {
 class ReplicationThrottle;
 class SlotExports;
 
+// The bound on the copies in unsent replies, as a part of maxmemory.
+constexpr int64_t kReplyCopiesPercent = 25;
+
 class ClientLimits {
  public:
   struct Parts {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "engine/memory/client_limits.h"
 #include "engine/memory/growth_limit.h"
 
 namespace kvasir {
@@ -10,15 +11,21 @@ namespace kvasir {
 namespace {
 
 // The percentages are of maxmemory.
+
+// Above this excess, requests search for strings to move, and do not leave that to the slices.
 constexpr size_t kUrgentPercent = 12;
-// With fewer resident strings, the sweep would move the hot ones again and again. It takes twice as many to
-// end that state.
+// With fewer resident strings, the sweep would move the hot ones again and again.
 constexpr size_t kScarcePercent = 10;
+// Strings stop being scarce only above this, so that the state does not change with every lap.
+constexpr size_t kPlentifulPercent = 2 * kScarcePercent;
 // Evicting less immovable data would gain too little to be worth the loss.
 constexpr size_t kCrowdingPercent = 10;
+// Eviction spares cold keys, and the tags that may name them, while they take no more than this.
 constexpr size_t kColdEntriesPercent = 25, kSparedTagsPercent = 20;
-// Above the bound on copies in unsent replies (client_limits.h), which one reply can exceed.
-constexpr size_t kExemptBuffersPercent = 33;
+// One reply can exceed the bound on copies in unsent replies.
+constexpr size_t kReplyHeadroomPercent = 8;
+constexpr size_t kExemptBuffersPercent = kReplyCopiesPercent + kReplyHeadroomPercent;
+// The counts of displaced and loaded bytes are halved whenever this much has been displaced.
 constexpr size_t kRecentPercent = 12;
 // Moved strings count as in use if a byte comes back for so many that leave.
 constexpr size_t kDisplacedPerLoaded = 8;
@@ -65,9 +72,9 @@ void TierPlanner::end_lap(const Reading& now, const SweepLap& lap) {
   const size_t at_most = now.over - std::min(now.over, lap.met_bytes - lap.moved_bytes);
   immovable_excess_ = std::min(std::max(immovable_excess_, at_least), at_most);
   const size_t few = percent_of_limit(now, kScarcePercent);
+  const size_t plenty = percent_of_limit(now, kPlentifulPercent);
   // The lap may have begun long ago, on other data, so the sample has to agree.
-  const bool is_scarce =
-      lap.met_bytes <= (are_strings_scarce() ? 2 * few : few) && shares_.movable <= 2 * few;
+  const bool is_scarce = lap.met_bytes <= (are_strings_scarce() ? plenty : few) && shares_.movable <= plenty;
   if (!now.has_free_region && lap.written_bytes == 0) {
     supply_ = Supply::kBlocked;
   } else {
@@ -82,7 +89,7 @@ void TierPlanner::note_sample(const Reading& now, const MemoryShares& shares) {
   const size_t tags = ((kSamplesOfTags - 1) * shares_.tags + shares.tags) / kSamplesOfTags;
   shares_ = shares;
   shares_.tags = tags;
-  if (are_strings_scarce() && shares.movable > 2 * percent_of_limit(now, kScarcePercent))
+  if (are_strings_scarce() && shares.movable > percent_of_limit(now, kPlentifulPercent))
     supply_ = Supply::kPlentiful;
   observe(now);
 }

@@ -26,10 +26,10 @@ struct BusNetwork::Endpoint final : Pollable {
   Endpoint(const Endpoint&) = delete;
   Endpoint& operator=(const Endpoint&) = delete;
 
-  void on_ready(bool can_read, bool can_write, bool ended) override {
-    readable |= can_read;
-    writable |= can_write;
-    hung_up |= ended;
+  void on_ready(Readiness ready) override {
+    readable |= ready.readable;
+    writable |= ready.writable;
+    hung_up |= ready.ended;
     enqueue();
   }
   void enqueue() {

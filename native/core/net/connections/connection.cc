@@ -15,9 +15,7 @@ Connection::Connection(ConnectionHandler* handler, ConnectionSlot* free_slot, ui
       socket(std::move(accepted)),
       handler_(handler) {}
 
-void Connection::on_ready(bool readable, bool writable, bool ended) {
-  handler_->on_ready(*this, readable, writable, ended);
-}
+void Connection::on_ready(Readiness ready) { handler_->on_ready(*this, ready); }
 
 size_t Connection::postponed_size() const { return parser_sizes().parsed + saved.bytes(); }
 

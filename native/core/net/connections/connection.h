@@ -31,7 +31,7 @@ inline constexpr int kReplyIovecs = 128;               // ranges of output in on
 class ConnectionHandler {
  public:
   virtual ~ConnectionHandler() = default;
-  virtual void on_ready(Connection& c, bool readable, bool writable, bool ended) = 0;
+  virtual void on_ready(Connection& c, Readiness ready) = 0;
   // See Client::output_added(), rerun() and unblocked().
   virtual void on_output(Connection& c) = 0;
   virtual void on_rerun(Connection& c) = 0;
@@ -50,7 +50,7 @@ class Connection final : public Client, public Pollable {
   // Stores the connection's id and a pointer to it in `slot`, which must be free.
   Connection(ConnectionHandler* handler, ConnectionSlot* slot, uint64_t id, Socket socket, ReplyArena* arena);
 
-  void on_ready(bool readable, bool writable, bool ended) override;
+  void on_ready(Readiness ready) override;
 
   [[nodiscard]] const std::string& peer_address() const override;
   [[nodiscard]] std::string local_address() const override;

@@ -53,7 +53,7 @@ class Listeners::Listener final : public Pollable {
   bool start();
   void resume();
   [[nodiscard]] ListenerKind kind() const { return kind_; }
-  void on_ready(bool readable, bool writable, bool ended) override;
+  void on_ready(Readiness ready) override;
 
  private:
   void suspend();
@@ -119,8 +119,8 @@ void Listeners::Listener::set_options(int accepted) {
   set_keepalive(accepted, wanted_s);
 }
 
-void Listeners::Listener::on_ready(bool is_readable, bool /*writable*/, bool /*ended*/) {
-  if (!is_readable) return;
+void Listeners::Listener::on_ready(Readiness ready) {
+  if (!ready.readable) return;
   const Settings& settings = owner_->core_.settings;
   // A relay leaves the handshake to the primary.
   const bool tls = kind_ == ListenerKind::kTls ||
@@ -165,7 +165,7 @@ Connection* Listeners::Listener::pass_on(Socket accepted, bool loopback) {
 bool Listeners::Listener::read_if_ended(Connection* c) {
   if (c == nullptr || c->over_tls() || !owner_->primary_port_.leads_here() || !has_hung_up(c->socket.fd()))
     return false;
-  c->on_ready(true, false, true);
+  c->on_ready({.readable = true, .ended = true});
   return true;
 }
 

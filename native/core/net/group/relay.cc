@@ -36,17 +36,17 @@ Socket Relay::Side::release() {
   return std::move(socket);
 }
 
-void Relay::Side::on_ready(bool can_read, bool can_write, bool ended) {
+void Relay::Side::on_ready(Readiness ready) {
   // A connection can have waited in the accept queue through a stall that no relay has noticed.
-  if (ended && this == &relay_.client_ && !relay_.has_read_client_) relay_.abandon_if_given_up(0);
+  if (ready.ended && this == &relay_.client_ && !relay_.has_read_client_) relay_.abandon_if_given_up(0);
   // A blocking pop must not take an element for a client that has gone.
-  if (ended && this == &relay_.client_ && relay_.has_stopped_requests_) relay_.half_close();
-  if (ended && this == &relay_.server_ && relay_.has_connected() && relay_.destination_.timeout_s > 0)
+  if (ready.ended && this == &relay_.client_ && relay_.has_stopped_requests_) relay_.half_close();
+  if (ready.ended && this == &relay_.server_ && relay_.has_connected() && relay_.destination_.timeout_s > 0)
     limit_unacknowledged(relay_.client_.socket.fd(), relay_.destination_.timeout_s * 1000);
-  readable |= can_read;
+  readable |= ready.readable;
   // After a reset, the next send reports the error.
-  writable |= can_write || ended;
-  hung_up |= ended;
+  writable |= ready.writable || ready.ended;
+  hung_up |= ready.ended;
   if (relay_.has_work()) relay_.enqueue();
 }
 

@@ -77,7 +77,7 @@ class Relay {
     bool open(Socket opened);
     // Returns the socket, of which no further event is reported.
     Socket release();
-    void on_ready(bool can_read, bool can_write, bool ended) override;
+    void on_ready(Readiness ready) override;
     void await_writable();
 
     Socket socket;

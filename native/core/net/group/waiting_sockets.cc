@@ -22,9 +22,9 @@ WaitingSockets::Waiter::~Waiter() {
   if (handle != nullptr) owner.poller_.remove(handle);
 }
 
-void WaitingSockets::Waiter::on_ready(bool /*readable*/, bool /*writable*/, bool ended) {
+void WaitingSockets::Waiter::on_ready(Readiness ready) {
   WaitingSockets& queue = owner;  // remove() destroys this object
-  if (ended) queue.refuse_(queue.remove(*this).socket);
+  if (ready.ended) queue.refuse_(queue.remove(*this).socket);
 }
 
 void WaitingSockets::add(UnreadClient client) {

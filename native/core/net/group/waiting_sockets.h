@@ -32,7 +32,7 @@ class WaitingSockets {
     ~Waiter() override;
     Waiter(const Waiter&) = delete;
     Waiter& operator=(const Waiter&) = delete;
-    void on_ready(bool readable, bool writable, bool ended) override;
+    void on_ready(Readiness ready) override;
 
     WaitingSockets& owner;
     UnreadClient client;

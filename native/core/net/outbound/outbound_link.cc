@@ -104,17 +104,17 @@ void OutboundLink::continue_handshake() {
 
 // ------------------------------------------------------------------ the socket
 
-void OutboundLink::on_ready(bool readable, bool writable, bool ended) {
-  peer_closed_ |= ended;
-  readable_ |= readable || ended;
-  writable_ |= writable;
+void OutboundLink::on_ready(Readiness ready) {
+  peer_closed_ |= ready.ended;
+  readable_ |= ready.readable || ready.ended;
+  writable_ |= ready.writable;
 }
 
 void OutboundLink::wait(int ms) {
   pollfd ready{socket_.fd(), POLLIN, 0};
   if (phase_ == Phase::kConnecting || !out_.empty() || socket_.unsent()) ready.events |= POLLOUT;
   if (::poll(&ready, 1, ms) > 0)
-    on_ready((ready.revents & ~POLLOUT) != 0, (ready.revents & POLLOUT) != 0, false);
+    on_ready({.readable = (ready.revents & ~POLLOUT) != 0, .writable = (ready.revents & POLLOUT) != 0});
 }
 
 void OutboundLink::drop_socket() {

@@ -116,7 +116,7 @@ class OutboundLink final : public Pollable {
   uint64_t take_received() { return std::exchange(unreported_, 0); }
   [[nodiscard]] int64_t last_read_s() const { return last_read_s_; }
 
-  void on_ready(bool readable, bool writable, bool ended) override;
+  void on_ready(Readiness ready) override;
 
  private:
   enum class Phase : uint8_t {

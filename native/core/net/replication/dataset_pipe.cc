@@ -40,7 +40,7 @@ int DatasetPipe::open() {
   return -1;
 }
 
-void DatasetPipe::on_ready(bool, bool, bool) { pump(); }
+void DatasetPipe::on_ready(Readiness /*ready*/) { pump(); }
 
 bool DatasetPipe::backlogged() const {
   return std::any_of(clients_.begin(), clients_.end(), [this](uint64_t id) {

@@ -28,7 +28,7 @@ class DatasetPipe final : public Pollable {
 
   // Returns the write end, which the caller owns, or -1 with errno set.
   int open();
-  void on_ready(bool readable, bool writable, bool ended) override;
+  void on_ready(Readiness ready) override;
   // Moves what the pipe holds to the replicas' output. At EOF, the control plane may destroy this object.
   void pump();
   // Called when a replica has sent some of its output.

@@ -66,7 +66,7 @@ class HandshakePool final : private Pollable {
   };
 
   // Does nothing: the event only starts a turn, which calls collect().
-  void on_ready(bool /*readable*/, bool /*writable*/, bool /*ended*/) override {}
+  void on_ready(Readiness /*ready*/) override {}
   void begin_step(Job& job, Connection& c);
   void end_step(Job& job);
   void add_thread();

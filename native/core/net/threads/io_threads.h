@@ -79,7 +79,7 @@ class IoThreads final : private Pollable {
 
  private:
   // Does nothing: the event only starts a turn, which calls collect().
-  void on_ready(bool /*readable*/, bool /*writable*/, bool /*ended*/) override {}
+  void on_ready(Readiness /*ready*/) override {}
   void start(size_t count);
   [[nodiscard]] IoLoad::Lending lending() const {
     if (threads_.empty()) return IoLoad::Lending::kNone;

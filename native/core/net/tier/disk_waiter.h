@@ -31,7 +31,7 @@ class DiskWaiter final : private Pollable {
 
  private:
   // Does nothing: the event only starts a turn.
-  void on_ready(bool /*readable*/, bool /*writable*/, bool /*ended*/) override {}
+  void on_ready(Readiness /*ready*/) override {}
   void run();
 
   Mailbox<Job> ended_;
