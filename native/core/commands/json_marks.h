@@ -43,11 +43,8 @@ inline bool can_be_marked(Slice name) {
 inline Command* find_logged(const CommandTable& table, Slice name) {
   Command* const found = table.find(name);
   if (found != nullptr || !mark_of(name)) return found;
-  for (const auto& command : table.all()) {
-    if (command->parent == nullptr && !command->name.empty() && equals_nocase(name, command->fullname))
-      return command.get();
-  }
-  return nullptr;
+  Command* const declared = table.find_declared(name);
+  return declared == nullptr || declared->name.empty() ? nullptr : declared;
 }
 
 inline Syntax syntax_of_source(ModuleDialect dialect) {

@@ -36,6 +36,18 @@ int64_t highest_database_named(const Pending& p) {
   return highest;
 }
 
+// The server itself logs commands such as SELECT and DEL, and a command may have been renamed or removed
+// since it was logged.
+void prepare_renamed(const Core& core, Pending* p) {
+  const std::span<const Slice> argv = p->args();
+  if (argv.empty()) return;
+  p->command = core.table.find_declared(argv[0]);
+  if (p->command != nullptr && p->command->is_container && argv.size() > 1) {
+    if (Command* sub = CommandTable::find_sub(p->command, argv[1])) p->command = sub;
+  }
+  p->hash_first_key(core.keyspace.clustered());
+}
+
 }  // namespace
 
 AofLoader::AofLoader(Engine* engine, int fd, uint64_t offset)
@@ -131,6 +143,7 @@ AofLoader::Status AofLoader::run(uint64_t us) {
       item.pending.request.argc = static_cast<uint32_t>(item.argc);
       engine_->dispatcher.prepare(&item.pending, nullptr);
       engine_->dispatcher.prepare_logged(&item.pending);
+      if (item.pending.command == nullptr) prepare_renamed(engine_->core, &item.pending);
     }
     for (const Item& item : batch_) engine_->prefetch.bucket(item.pending, client_.db);
     for (const Item& item : batch_) engine_->prefetch.entry(item.pending, client_.db);

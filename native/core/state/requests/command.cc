@@ -59,6 +59,13 @@ void CommandTable::insert(Command* c) {
   }
 }
 
+Command* CommandTable::find_declared(Slice name) const {
+  for (const auto& command : all_) {
+    if (command->parent == nullptr && equals_nocase(name, command->fullname)) return command.get();
+  }
+  return nullptr;
+}
+
 Command* CommandTable::add(std::unique_ptr<Command> c) {
   Command* p = c.get();
   p->lone_key_flags = lone_key_flags(*p);

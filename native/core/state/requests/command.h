@@ -162,6 +162,8 @@ class CommandTable {
   Command* add(std::unique_ptr<Command> c);
   // Case-insensitive; nullptr if unknown.
   [[nodiscard]] Command* find(Slice name) const;
+  // As find(), by the name that a command has without rename-command. Slow.
+  [[nodiscard]] Command* find_declared(Slice name) const;
   // Returns the container's subcommand with this name (argv[1]), or nullptr if it is unknown.
   static Command* find_sub(const Command* container, Slice name);
   [[nodiscard]] const std::vector<std::unique_ptr<Command>>& all() const { return all_; }
