@@ -31,6 +31,8 @@ export interface ReplyDecoder<T> {
   scalar(type: string, bytes: Buffer | null): T;
   /** A faster way than scalar() for integers of up to 15 digits. */
   integer?(value: number): T;
+  /** A faster way than scalar() for bulk strings, which saves a Buffer for each. */
+  bulk?(source: Buffer, start: number, end: number): T;
   /** The items of a map are its keys and values in turn. */
   aggregate(type: string, items: T[]): T;
 }
@@ -144,7 +146,8 @@ export class ReplyReader<T = CommandReply<Buffer>> {
     if (this.#missing > 0) return null;
     if (bytes[end] !== CR || bytes[end + 1] !== LF) throw new Error(INVALID);
     this.#offset += end + 2 - at;
-    this.#emit(this.decoder.scalar(type, bytes.subarray(start, end)));
+    if (type === '$' && this.decoder.bulk) this.#emit(this.decoder.bulk(bytes, start, end));
+    else this.#emit(this.decoder.scalar(type, bytes.subarray(start, end)));
     return end + 2;
   }
 

@@ -48,6 +48,7 @@ export const TEXT_REPLIES: ReplyDecoder<Value> = {
     if (type === '-') return new ReplyError(text);
     return type === ':' ? Number(text) : text;
   },
+  bulk: (source, start, end) => source.toString('latin1', start, end),
   aggregate: (_type, items) => items,
 };
 

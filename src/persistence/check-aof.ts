@@ -17,6 +17,7 @@ import { escapeControls, fromUtf8, toPath, toUtf8 } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
 import { manifestErrorLines } from './aof-files.js';
 import { Manifest, ManifestError } from './aof-manifest.js';
+import { AofScanner } from './aof-scanner.js';
 import type { RdbVerdict } from './check-rdb.js';
 
 export interface CheckAofIo {
@@ -38,85 +39,10 @@ class Stop extends Error {}
 
 type Verdict = 'ok' | 'empty' | 'truncated' | 'truncated-to-time';
 
-const BUFFER_BYTES = 1 << 20;
 const LINE_MAX = 128;
 const ANNOTATION_MAX = 1024;
 const MULTI = 'multi';
 const EXEC = 'exec';
-
-/** A buffered sequential file reader, like C's stdio. */
-class Reader {
-  readonly #fd: number;
-  readonly #buffer = Buffer.allocUnsafe(BUFFER_BYTES);
-  #begin = 0;
-  #end = 0;
-  #offset = 0;
-  /** A read has reached EOF. */
-  atEnd = false;
-
-  constructor(fd: number, offset: number) {
-    this.#fd = fd;
-    this.#offset = offset;
-  }
-
-  /** The file offset of the next byte. */
-  get offset(): number {
-    return this.#offset - (this.#end - this.#begin);
-  }
-
-  /** The next byte, without consuming it; -1 at EOF. */
-  peek(): number {
-    return this.#begin < this.#end || this.#fill() ? this.#buffer[this.#begin]! : -1;
-  }
-
-  /** Reads a line with its terminator, at most `max` bytes; null at EOF. */
-  line(max: number): string | null {
-    let text = '';
-    while (text.length < max) {
-      if (this.#begin === this.#end && !this.#fill()) break;
-      const most = Math.min(this.#end, this.#begin + max - text.length);
-      const newline = this.#buffer.subarray(this.#begin, most).indexOf(10);
-      const end = newline < 0 ? most : this.#begin + newline + 1;
-      text += this.#buffer.toString('latin1', this.#begin, end);
-      this.#begin = end;
-      if (newline >= 0) break;
-    }
-    return text === '' ? null : text;
-  }
-
-  /** Consumes `n` bytes, or up to EOF. Returns the first `keep` of them, the last two, and the number consumed. */
-  take(n: number, keep: number): { head: string; tail: string; got: number } {
-    let head = '';
-    let tail = '';
-    let got = 0;
-    while (got < n) {
-      if (this.#begin === this.#end && !this.#fill()) break;
-      const len = Math.min(this.#end - this.#begin, n - got);
-      const piece = this.#buffer.subarray(this.#begin, this.#begin + len);
-      if (head.length < keep) head += piece.toString('latin1', 0, keep - head.length);
-      tail = (tail + piece.toString('latin1', Math.max(0, len - 2))).slice(-2);
-      this.#begin += len;
-      got += len;
-    }
-    return { head, tail, got };
-  }
-
-  /** Consumes zeros. Returns whether there were any, and the file ends with them. */
-  skipZeroTail(): boolean {
-    if (this.peek() !== 0) return false;
-    while (this.peek() === 0) this.#begin++;
-    return this.atEnd;
-  }
-
-  #fill(): boolean {
-    const n = readSync(this.#fd, this.#buffer, 0, BUFFER_BYTES, this.#offset);
-    this.#begin = 0;
-    this.#end = n;
-    this.#offset += n;
-    if (n === 0) this.atEnd = true;
-    return n > 0;
-  }
-}
 
 function isEmptyFile(path: string): boolean {
   try {
@@ -235,7 +161,7 @@ export class AofCheck {
         out('RDB preamble is OK, proceeding with AOF tail...\n');
         begin = end;
       }
-      const reader = new Reader(fd, begin);
+      const reader = new AofScanner(fd, begin);
       const whole = this.#readCommands(reader, name, path, fd, last);
       if (whole === null) return 'truncated-to-time';
       return this.#judge(name, fd, size, whole, last);
@@ -245,7 +171,7 @@ export class AofCheck {
   }
 
   /** Returns the end offset of the last complete command or transaction; null if the file was truncated at a timestamp. */
-  #readCommands(reader: Reader, name: string, path: string, fd: number, last: boolean): number | null {
+  #readCommands(reader: AofScanner, name: string, path: string, fd: number, last: boolean): number | null {
     const open = { multi: 0 };
     let whole = reader.offset;
     let commands = whole === 0 ? 0 : 1;
@@ -274,7 +200,13 @@ export class AofCheck {
     return whole;
   }
 
-  #readCommand(reader: Reader, path: string, open: { multi: number }): boolean {
+  #readCommand(reader: AofScanner, path: string, open: { multi: number }): boolean {
+    const lines = reader.skipOrdinaryCommand();
+    if (lines > 0) {
+      this.#line += lines;
+      this.#errorOffset = reader.lastArgumentOffset;
+      return true;
+    }
     const argc = this.#readLength(reader, '*');
     if (argc === null) return false;
     for (let i = 0; i < argc; i++) {
@@ -296,7 +228,7 @@ export class AofCheck {
     return true;
   }
 
-  #readLength(reader: Reader, prefix: string): number | null {
+  #readLength(reader: AofScanner, prefix: string): number | null {
     this.#errorOffset = reader.offset;
     const line = reader.line(LINE_MAX - 1);
     if (line === null) return null;
@@ -319,7 +251,7 @@ export class AofCheck {
   }
 
   /** Returns false if the file was truncated at this annotation. */
-  #readAnnotation(reader: Reader, path: string, fd: number, last: boolean): boolean {
+  #readAnnotation(reader: AofScanner, path: string, fd: number, last: boolean): boolean {
     const { truncateTo } = this.#options;
     const at = reader.offset;
     this.#errorOffset = at;
@@ -406,7 +338,7 @@ export class AofCheck {
     const { size } = this.#head(path, 1);
     const fd = openSync(path, 'r');
     try {
-      const reader = new Reader(fd, 0);
+      const reader = new AofScanner(fd, 0);
       for (let line = reader.line(1024); line !== null; line = reader.line(1024)) {
         if (!line.startsWith('#')) return size > 0 && line.startsWith('file');
       }

@@ -1,11 +1,11 @@
 /** Compares `kvasir cli --delete` with `valkey-cli --scan | xargs valkey-cli unlink`, both on a Kvasir server. */
-import { execFileSync } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { findValkeyProgram } from '../../../scripts/peers.js';
 import type { ModeSettings } from '../options.js';
 import { markdownTable, provenance, publish, versions } from '../report/format.js';
 import { compareSides } from '../report/sides.js';
 import { BenchServer } from '../servers/server.js';
+import { timeShell } from '../servers/shell.js';
 
 /** Shell commands, with the program in $0 and the port in $1. */
 const OURS = `"$0" cli -p $1 --delete --pattern 'old:*' --yes`;
@@ -26,17 +26,14 @@ async function measure(settings: ModeSettings, matching: number, [script, progra
   try {
     await server.client.command('DEBUG', 'POPULATE', `${matching}`, 'old');
     await server.client.command('DEBUG', 'POPULATE', `${keys - matching}`, 'kept');
-    const [startMs, { cpuUs }] = [performance.now(), server.usage()];
-    const args = ['-c', `{ ${script}; } >/dev/null 2>&1 && times`, program!, `${server.port}`];
-    const times = execFileSync('bash', args, { encoding: 'utf8' });
-    const elapsedMs = performance.now() - startMs;
+    const { cpuUs } = server.usage();
+    const { elapsedMs, cpuMs } = timeShell(script!, [program!, `${server.port}`]);
     const left = Number(await server.client.command('DBSIZE'));
     if (left !== keys - matching) throw new Error(`${program} left ${left} keys, not ${keys - matching}`);
-    const seconds = [...times.matchAll(/(\d+)m([\d.]+)s/g)].map(([, m, s]) => 60 * Number(m) + Number(s));
     return {
       'Time, ms': elapsedMs,
       'Server CPU, ms': (server.usage().cpuUs - cpuUs) / 1000,
-      'Client CPU, ms': 1000 * seconds.reduce((sum, part) => sum + part),
+      'Client CPU, ms': cpuMs,
       'Server peak memory, MB': server.residentBytes('VmHWM') / 2 ** 20,
     };
   } finally {

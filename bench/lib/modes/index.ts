@@ -40,6 +40,7 @@ import { testKitBench } from './test-kit/main.js';
 import { threadsBench } from './threads.js';
 import { planCores } from './threads-curve.js';
 import { tierBench } from './tier/main.js';
+import { toolsBench } from './tools.js';
 import { transferBench } from './transfer.js';
 import { TYPE_WORKLOADS, typesBench } from './types/main.js';
 
@@ -179,6 +180,11 @@ export const MODES = {
     measures: 'kvasir cli --delete beside valkey-cli --scan with xargs',
     run: deletionBench,
     seconds: (s) => s.rounds * (2 + s.keys / 60_000),
+  },
+  tools: {
+    measures: "check-aof and a large reply in kvasir cli beside Valkey's programs; needs GNU time",
+    run: toolsBench,
+    seconds: (s) => 2 + s.rounds * (0.2 + s.keys / 200_000),
   },
   json: {
     measures: 'JSON documents beside valkey-json',

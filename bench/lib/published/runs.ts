@@ -35,6 +35,7 @@ export const PUBLISHED_RUNS: readonly string[] = [
   '--test-kit',
   '--threads --seconds 0.5',
   '--tier --keys 8000000 --rounds 3 --seconds 2 --only reads,pipeline,scripts,latency,hot',
+  '--tools --keys 500000',
   '--transfer --keys 300000 --rounds 3',
   '--types --rounds 3 --seconds 0.5',
 ];

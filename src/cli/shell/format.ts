@@ -2,7 +2,8 @@
 import { isUtf8 } from 'node:buffer';
 import { ReplyError } from '../../base/reply-reader.js';
 import { quote } from '../../config/quoting.js';
-import { type Aggregate, type Frame, itemsOf, textOf, typeOf } from './frame.js';
+import { ByteWriter } from './byte-writer.js';
+import { type Aggregate, type Frame, itemsOf, type Scalar, textOf, typeOf } from './frame.js';
 
 export interface OutputStyle {
   readonly format: 'terminal' | 'raw' | 'csv' | 'json' | 'quoted-json';
@@ -23,6 +24,11 @@ const AGGREGATES: Readonly<Record<string, { name: string; marker: string }>> = {
   '%': { name: 'hash', marker: '#' },
 };
 const NUMBERS: Readonly<Record<string, string>> = { ':': 'integer', ',': 'double', '(': 'big number' };
+/** For each byte, whether it needs no escape between quotes. */
+const IS_PLAIN = Array.from(
+  { length: 256 },
+  (_, byte) => escapeBytes(String.fromCharCode(byte)).length === 1,
+);
 
 /** @param command the first two words of the request, in lower case */
 export function formatReply(frame: Frame, style: OutputStyle, command = ''): Buffer {
@@ -34,53 +40,59 @@ export function formatReply(frame: Frame, style: OutputStyle, command = ''): Buf
     return report === '' ? Buffer.alloc(0) : line(report.replace(/\n$/, ''));
   }
   if (format === 'raw') return formatRaw(frame, style.separator, style.terminator);
-  return line(format === 'csv' ? formatCsv(frame) : formatTerminal(frame, ''));
+  const output = new ByteWriter();
+  if (format === 'csv') addCsv(output, frame);
+  else addForTerminal(output, frame, '');
+  output.addText('\n');
+  return output.bytes;
 }
 
-/** Built from buffers, because a value can be longer than the longest JavaScript string. */
+/** Built as bytes, because a value can be longer than the longest JavaScript string. */
 export function formatRaw(reply: Frame, separator = '\n', terminator = '\n'): Buffer {
-  const parts: Buffer[] = [];
-  const between = Buffer.from(separator, 'latin1');
-  const space = Buffer.from(' ');
+  const output = new ByteWriter();
   const append = (frame: Frame): void => {
     if (frame === null) return;
-    if (frame instanceof ReplyError) parts.push(Buffer.from(`${frame.message}\n`, 'latin1'));
-    else if (frame.type === '#') parts.push(Buffer.from(`(${isTrue(frame)})`));
-    else if ('bytes' in frame) parts.push(frame.bytes);
+    if (frame instanceof ReplyError) output.addText(`${frame.message}\n`);
+    else if (frame.type === '#') output.addText(`(${isTrue(frame)})`);
+    else if ('source' in frame) output.addRange(frame.source, frame.start, frame.end);
     else {
-      for (const [i, item] of frame.items.entries()) {
-        if (i > 0) parts.push(frame.type === '%' && i % 2 === 1 ? space : between);
+      frame.items.forEach((item, i) => {
+        if (i > 0) output.addText(frame.type === '%' && i % 2 === 1 ? ' ' : separator);
         append(item);
-      }
+      });
     }
   };
   append(reply);
-  parts.push(Buffer.from(terminator, 'latin1'));
-  return Buffer.concat(parts);
+  output.addText(terminator);
+  return output.bytes;
 }
 
-function formatTerminal(frame: Frame, indent: string): string {
-  if (frame === null) return '(nil)';
-  if (frame instanceof ReplyError) return `(error) ${frame.message}`;
-  if ('items' in frame) return formatNumberedList(frame, indent);
-  if (frame.type === '#') return `(${isTrue(frame)})`;
-  if (frame.type in NUMBERS) return `(${NUMBERS[frame.type]}) ${textOf(frame)}`;
-  return frame.type === '$' ? `"${escapeBytes(textOf(frame))}"` : textOf(frame);
+function addForTerminal(output: ByteWriter, frame: Frame, indent: string): void {
+  if (frame === null) output.addText('(nil)');
+  else if (frame instanceof ReplyError) output.addText(`(error) ${frame.message}`);
+  else if ('items' in frame) addNumberedList(output, frame, indent);
+  else if (frame.type === '$') addQuoted(output, frame);
+  else if (frame.type === '#') output.addText(`(${isTrue(frame)})`);
+  else if (frame.type in NUMBERS) output.addText(`(${NUMBERS[frame.type]}) ${textOf(frame)}`);
+  else output.addText(textOf(frame));
 }
 
-function formatNumberedList({ type, items }: Aggregate, indent: string): string {
+function addNumberedList(output: ByteWriter, { type, items }: Aggregate, indent: string): void {
   const { name, marker } = AGGREGATES[type]!;
-  if (items.length === 0) return `(empty ${name})`;
-  const width = `${type === '%' ? items.length / 2 : items.length}`.length;
+  if (items.length === 0) output.addText(`(empty ${name})`);
+  const itemsPerEntry = type === '%' ? 2 : 1;
+  const width = `${items.length / itemsPerEntry}`.length;
   const inner = indent + ' '.repeat(width + 2);
-  const format = (item: Frame): string => formatTerminal(item, inner);
-  const entries =
-    type === '%'
-      ? pairs(items).map(
-          ([key, value]) => `${format(key)} => ${spansLines(value) ? `\n${inner}` : ''}${format(value)}`,
-        )
-      : items.map(format);
-  return entries.map((entry, i) => `${`${i + 1}`.padStart(width)}${marker} ${entry}`).join(`\n${indent}`);
+  const [lineStart, numberEnd] = [`\n${indent}`, `${marker} `];
+  items.forEach((item, i) => {
+    if (i % itemsPerEntry === 1) output.addText(spansLines(item) ? ` => \n${inner}` : ' => ');
+    else {
+      if (i > 0) output.addText(lineStart);
+      output.addNumber(i / itemsPerEntry + 1, width);
+      output.addText(numberEnd);
+    }
+    addForTerminal(output, item, inner);
+  });
 }
 
 function spansLines(frame: Frame): boolean {
@@ -88,12 +100,27 @@ function spansLines(frame: Frame): boolean {
   return items.length > (typeOf(frame) === '%' ? 2 : 1) || items.some(spansLines);
 }
 
-function formatCsv(frame: Frame): string {
-  if (frame === null) return 'NULL';
-  if (frame instanceof ReplyError) return `ERROR,"${escapeBytes(frame.message)}"`;
-  if ('items' in frame) return frame.items.map(formatCsv).join(',');
-  if (frame.type === '#') return `${isTrue(frame)}`;
-  return frame.type in NUMBERS ? textOf(frame) : `"${escapeBytes(textOf(frame))}"`;
+function addCsv(output: ByteWriter, frame: Frame): void {
+  if (frame === null) output.addText('NULL');
+  else if (frame instanceof ReplyError) output.addText(`ERROR,"${escapeBytes(frame.message)}"`);
+  else if ('items' in frame) {
+    frame.items.forEach((item, i) => {
+      if (i > 0) output.addText(',');
+      addCsv(output, item);
+    });
+  } else if (frame.type === '#') output.addText(`${isTrue(frame)}`);
+  else if (frame.type in NUMBERS) output.addText(textOf(frame));
+  else addQuoted(output, frame);
+}
+
+function addQuoted(output: ByteWriter, frame: Scalar): void {
+  const { source, start, end } = frame;
+  let at = start;
+  while (at < end && IS_PLAIN[source[at]!]) at++;
+  output.addText('"');
+  output.addRange(source, start, at);
+  if (at < end) output.addText(escapeBytes(source.toString('latin1', at, end)));
+  output.addText('"');
 }
 
 /** Always valid JSON, unlike valkey-cli's output for errors, infinities and binary strings. */
@@ -104,7 +131,7 @@ function formatJson(frame: Frame, escapeAll: boolean): string {
   if (frame === null) return 'null';
   if (frame instanceof ReplyError) return `{"error":${string(frame.message)}}`;
   if (frame.type === '#') return `${isTrue(frame)}`;
-  if ('bytes' in frame) {
+  if ('source' in frame) {
     const text = textOf(frame);
     return frame.type in NUMBERS && /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/.test(text) ? text : string(text);
   }

@@ -1,9 +1,12 @@
 /** Replies that keep their RESP type, which the output formats show. */
 import { type ReplyDecoder, ReplyError } from '../../base/reply-reader.js';
 
+/** Its bytes are a range of `source`. */
 export interface Scalar {
   readonly type: string;
-  readonly bytes: Buffer;
+  readonly source: Buffer;
+  readonly start: number;
+  readonly end: number;
 }
 
 export interface Aggregate {
@@ -18,8 +21,9 @@ export const FRAMES: ReplyDecoder<Frame> = {
   scalar(type, bytes) {
     if (bytes === null) return null;
     if (type === '-' || type === '!') return new ReplyError(bytes.toString('latin1'));
-    return { type, bytes: type === '=' ? bytes.subarray('txt:'.length) : bytes };
+    return { type, source: bytes, start: type === '=' ? 'txt:'.length : 0, end: bytes.length };
   },
+  bulk: (source, start, end) => ({ type: '$', source, start, end }),
   aggregate: (type, items) => ({ type, items }),
 };
 
@@ -35,5 +39,5 @@ export function itemsOf(frame: Frame | undefined): readonly Frame[] {
 
 /** In latin1. Empty unless the frame is a scalar. */
 export function textOf(frame: Frame | undefined): string {
-  return frame && 'bytes' in frame ? frame.bytes.toString('latin1') : '';
+  return frame && 'source' in frame ? frame.source.toString('latin1', frame.start, frame.end) : '';
 }

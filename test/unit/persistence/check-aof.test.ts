@@ -90,3 +90,19 @@ test('a directory gets an error message', () => {
   expect(new AofCheck(io, { fix: false, truncateTo: null }).run(temporaryDirectory())).toBe(1);
   expect(lines.join()).toContain('Is a directory');
 });
+
+test('counts lines and finds an open transaction, wherever a command meets the end of the buffer', () => {
+  const path = join(temporaryDirectory(), 'appendonly.aof');
+  const [multi, exec] = ['*1\r\n$5\r\nMulti\r\n', '*1\r\n$4\r\nexec\r\n'];
+  const tail = `${WHOLE}${multi}${WHOLE}${exec}`;
+  for (let before = 0; before <= tail.length; before++) {
+    const length = 2 ** 20 - before - '*1\r\n$1048000\r\n\r\n'.length;
+    const whole = `*1\r\n$${length}\r\n${'x'.repeat(length)}\r\n${tail}`;
+    writeFileSync(path, `${whole}${multi}${WHOLE}`);
+    let output = '';
+    const io = { out: (text) => (output += text), ask: () => '', checkRdb: () => expect.unreachable() };
+    expect(new AofCheck(io, { fix: false, truncateTo: null }).run(path)).toBe(1);
+    expect(output).toContain('Reached EOF before reading EXEC for MULTI');
+    expect(output).toContain(`ok_up_to=${whole.length}, ok_up_to_line=28,`);
+  }
+});
