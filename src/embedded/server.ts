@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import type { CommandReply } from '../base/reply-reader.js';
 import { ServerError } from '../base/server-error.js';
+import { sleep } from '../base/timers.js';
 import { PrivateDirectory } from '../config/directory.js';
 import { openAddon } from '../native/addon.js';
 import { FOREIGN_RUNTIME } from '../native/load.js';
@@ -306,6 +307,7 @@ export class EmbeddedServer extends EventEmitter<{
     const clock: ClockSetting = follows ? { mode: 'following', ms: 0 } : { ...saved.clock };
     await this.#ask('restore', saved.state, clock, how);
     this.#clock.setting = clock;
+    while (this.#usesFiles && !this.#run?.frozen && (await this.#ask('awaitsAofBase'))) await sleep(1);
   }
 
   /** Shuts down as SHUTDOWN does, in any state. Rejects, and keeps serving, if the data cannot be saved. */

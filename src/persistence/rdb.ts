@@ -52,8 +52,6 @@ export interface RdbDependencies extends RdbLoaderDependencies {
   rewriting: () => boolean;
   /** For SaveFileOptions.aofState. */
   aofState: () => string;
-  /** The same for the base of an AOF. */
-  baseState: () => string | undefined;
 }
 
 /** Statistics for INFO persistence. Times are in seconds, or -1. */
@@ -484,9 +482,7 @@ export class Rdb {
     const { config, slots } = this.#deps;
     const incrementalFsync = config.bool('aof-rewrite-incremental-fsync');
     const cpus = parseCpuList(config.str('aof-rewrite-cpulist') ?? '') ?? undefined;
-    const aofState = this.#deps.baseState();
     return {
-      ...(aofState && { aofState }),
       aofBase: true,
       keepCache: false,
       incrementalFsync,

@@ -84,15 +84,3 @@ export function lastWriteMs(paths: readonly string[]): number {
 export function refusal(text: string): ServerError {
   return new ServerError('ERR_KVASIR_CONFIG', toUtf8(text));
 }
-
-const OWNER = 'of ';
-
-/** What the base of an embedded server's AOF records. Several of them may share a `dir`. */
-export const ownerRecord = (config: Config): string => OWNER + config.str('dbfilename');
-
-/** The `dbfilename` of the embedded server that wrote the base; '' if another server did, and null if it is no RDB file. */
-export function ownerOf({ paths: [base = ''] }: FoundAof): string | null {
-  const { aofState: recorded, created } = openAddon().readRdbOrigin(base);
-  if (created === 0) return null;
-  return recorded.startsWith(OWNER) ? recorded.slice(OWNER.length) : '';
-}

@@ -2,7 +2,7 @@
  * Keeps a start from serving older data and then saving over the newer, in a directory that has both a snapshot and an AOF
  * (docs/internals/persistence.md). The checks only read. Paths are latin1 bytes.
  */
-import { statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { toPath } from '../base/bytes.js';
 import type { ServerError } from '../base/server-error.js';
 import type { Config } from '../config/config.js';
@@ -10,14 +10,13 @@ import { groupFileName } from '../config/group.js';
 import { openAddon } from '../native/addon.js';
 import type { RivalSnapshot } from '../persistence/aof-load.js';
 import { hasData, sizeOf } from '../persistence/file-contents.js';
-import { chooseAofName } from './aof-name.js';
+import { chooseAofName, ownAofName } from './aof-name.js';
 import {
   type FoundAof,
   findAof,
   inDir,
   isUnusedAof,
   lastWriteMs,
-  ownerOf,
   placeOf,
   refusal,
   stateOf,
@@ -95,12 +94,22 @@ function isCopy(snapshot: string): boolean {
   return birthtimeMs > (created + SAVE_START_SLACK_S) * 1000 && (recorded !== '' || hasLostTime);
 }
 
+function hasOtherSnapshot(config: Config): boolean {
+  const names = readdirSync(toPath(config.directory.path), 'latin1');
+  return names.some(
+    (name) => name.endsWith('.rdb') && name !== config.str('dbfilename') && !name.startsWith('temp-'),
+  );
+}
+
 /**
  * A snapshot that does not record this AOF is from Valkey, from a release before 0.9, or from another directory. If it
  * may be the newer file, only their data tell whether the AOF has all of it. So an implied AOF must load to the same data.
  */
 export function findRivalSnapshot(config: Config, isEmbedded: boolean): RivalSnapshot | null {
-  const aof = config.wasLoaded('appendonly') ? null : findAof(config);
+  // Valkey and releases before 0.9 overlook an AOF that is named after the snapshot, even with `appendonly`.
+  const hasOwnName = config.str('appendfilename') === ownAofName(config);
+  const isChosen = config.wasLoaded('appendonly') && (!hasOwnName || config.wasLoaded('appendfilename'));
+  const aof = isChosen ? null : findAof(config);
   if (aof === null) return null;
   const snapshot = config.str('dbfilename');
   const path = inDir(config, snapshot);
@@ -108,7 +117,7 @@ export function findRivalSnapshot(config: Config, isEmbedded: boolean): RivalSna
   if (place === 'end' || place === 'within' || sizeOf(path) === undefined) return null;
   // A key may expire just after the final save, within the same tick of the file system's clock.
   const isNewer = lastWriteMs([path]) > lastWriteMs(aof.paths);
-  const mayBeOthers = isEmbedded && ownerOf(aof) === '';
+  const mayBeOthers = isEmbedded && !hasOwnName && hasOtherSnapshot(config);
   if (!isNewer && !mayBeOthers && !(place === 'after' && isCopy(path))) return null;
   const found = openAddon().checkRdb(path, false);
   if (found?.verdict !== 'sound' || found.keys + found.functions === 0) return null;

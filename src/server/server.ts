@@ -41,7 +41,7 @@ import { Backup } from './backup.js';
 import { startCompression } from './compression.js';
 import type { ServerSetup } from './configure.js';
 import { disownData } from './former-member.js';
-import { aofState, ownerRecord } from './found-aof.js';
+import { aofState } from './found-aof.js';
 import { seedHashes } from './hash-seed.js';
 import type { ServerHost } from './host.js';
 import { HostLimits } from './host-limits.js';
@@ -58,6 +58,9 @@ import { Tls } from './tls.js';
 
 /** How often stop() checks on replicas and on the first AOF rewrite. */
 const STOP_POLL_MS = 10;
+
+/** The servers of this thread that have ended but still hold their files. A start with files waits for them. */
+const releases = new Set<Promise<void>>();
 
 export interface StartOptions {
   /** Listen on a free TCP port that the system chooses. */
@@ -241,6 +244,8 @@ export class Server implements ServerContext {
     // Not with the other settings, because the host applies server-cpulist after the constructor.
     pushIoThreads(this.native, this.config);
     const { config, log } = this;
+    if (!skipLoad && releases.size > 0) await Promise.all(releases);
+    if (this.ended) return;
     if (!this.#host.ownsProcess) lockRdbFile(config, this.native);
     removeAbandonedFiles(config, log);
     if (config.str('failover-group') !== '') await this.#createGroup(ephemeralPort);
@@ -332,7 +337,9 @@ export class Server implements ServerContext {
   #end(error: Error | null): void {
     if (this.ended) return;
     this.#state = 'ended';
-    this.#resolveStopped(this.#release().then(() => error));
+    const released: Promise<void> = this.#release().then(() => void releases.delete(released));
+    releases.add(released);
+    this.#resolveStopped(released.then(() => error));
     this.native.reactor.halt();
     this.native.rdb.unlock();
     this.native.reactor.releasePort();
@@ -517,7 +524,6 @@ export class Server implements ServerContext {
       native,
       jobs: this.#snapshots,
       rewriting: () => this.aof.rewriting,
-      baseState: () => (this.#host.ownsProcess ? undefined : ownerRecord(config)),
       aofState: () => {
         // The snapshot has the writes of this turn, so the AOF's mark must cover them. The turn's end handles a failure.
         if (this.aof.hasBase) native.aof.flush();

@@ -12,6 +12,10 @@ const DRAIN_IDLE_POLLS = 50;
 const MULTI = encodeCommand('MULTI', []);
 const EXEC = encodeCommand('EXEC', []);
 
+const ignore = (): void => {};
+const copyOf = (request: Request): Request =>
+  request.map((piece) => (typeof piece === 'string' ? piece : Buffer.from(piece)));
+
 /** A request without a reply, in a list from the oldest to the newest. */
 interface Waiter {
   readonly resolve: (reply: CommandReply<Buffer>) => void;
@@ -40,6 +44,10 @@ export class LocalClient {
   #closed = false;
   /** call() has sent MULTI, and nothing that ends the transaction. */
   #isInTransaction = false;
+  /** Whether the server accepts MULTI on this connection. Another user's permissions can change at any time. */
+  #multi: 'untried' | 'accepted' | 'by-acl' = 'untried';
+  /** The calls that wait for the reply to a MULTI. Behind a refused one, the commands of a transaction would run one by one. */
+  #held: (() => void)[] | undefined;
   #onIdle: (() => void)[] = [];
 
   /** @throws ServerError if the server has ended. */
@@ -64,10 +72,12 @@ export class LocalClient {
   }
 
   send(request: Request, asBuffers: boolean, resolve: Waiter['resolve'], reject: Waiter['reject']): void {
-    for (const piece of request) {
-      if (this.#channel !== undefined) this.#channel.write(piece);
-      else this.#early.push(typeof piece === 'string' ? piece : Buffer.from(piece));
+    if (this.#held !== undefined) {
+      this.#held.push(this.send.bind(this, copyOf(request), asBuffers, resolve, reject));
+      return;
     }
+    if (this.#channel === undefined) for (const piece of copyOf(request)) this.#early.push(piece);
+    else if (!this.#closed) for (const piece of request) this.#channel.write(piece);
     const waiter: Waiter = { resolve, reject, asBuffers, next: undefined };
     if (this.#last === undefined) {
       this.#first = waiter;
@@ -81,12 +91,13 @@ export class LocalClient {
 
   /** Follows send() for a command that checkCommand() has named. */
   noteCommand(name: string, argumentCount: number): void {
+    if (['auth', 'hello', 'reset'].includes(name)) this.#multi = 'by-acl';
     if (name === 'exec') this.#isInTransaction = false;
     else if (argumentCount === 0 && ['multi', 'discard', 'reset'].includes(name))
       this.#isInTransaction = name === 'multi';
   }
 
-  /** Sends MULTI, the requests and EXEC together. */
+  /** Sends MULTI, the requests and EXEC with no other call between them. */
   transact(requests: readonly Request[]): Promise<CommandReply<Buffer>[]> {
     if (this.#isInTransaction) {
       throw new ServerError(
@@ -94,29 +105,62 @@ export class LocalClient {
         "multi() cannot run between call('MULTI') and call('EXEC'), because it shares their connection.",
       );
     }
-    return new Promise((resolve, reject) => {
-      let cause: Error | undefined;
-      const onRefused = (error: Error): void => {
-        cause ??= error;
-      };
-      for (const request of [MULTI, ...requests]) this.send(request, false, () => {}, onRefused);
-      this.send(
-        EXEC,
-        false,
-        (replies) => {
-          if (Array.isArray(replies)) resolve(replies);
-          else reject(new ServerError('ERR_KVASIR_WATCH', 'A watched key has changed, so nothing has run.'));
-        },
-        (error) => {
-          const isAborted = error instanceof ReplyError && cause instanceof ReplyError;
-          reject(
-            isAborted
-              ? Object.assign(new ReplyError(`${error.message} ${cause?.message}`), { cause })
-              : error,
-          );
-        },
-      );
-    });
+    return new Promise((resolve, reject) => this.#begin(requests, resolve, reject));
+  }
+
+  #begin(
+    requests: readonly Request[],
+    resolve: (replies: CommandReply<Buffer>[]) => void,
+    reject: Waiter['reject'],
+  ): void {
+    if (this.#held === undefined && this.#multi === 'accepted') {
+      this.send(MULTI, false, ignore, ignore);
+      this.#commit(requests, resolve, reject);
+      return;
+    }
+    const copies = requests.map(copyOf);
+    if (this.#held !== undefined) {
+      this.#held.push(() => this.#begin(copies, resolve, reject));
+      return;
+    }
+    const held: (() => void)[] = [];
+    const resume = (first: () => void): void => {
+      this.#held = undefined;
+      first();
+      for (const call of held) call();
+    };
+    const onAccepted = (): void => {
+      if (this.#multi === 'untried') this.#multi = 'accepted';
+      resume(() => this.#commit(copies, resolve, reject));
+    };
+    this.send(MULTI, false, onAccepted, (error) => resume(() => reject(error)));
+    this.#held = held;
+  }
+
+  #commit(
+    requests: readonly Request[],
+    resolve: (replies: CommandReply<Buffer>[]) => void,
+    reject: Waiter['reject'],
+  ): void {
+    let cause: Error | undefined;
+    const onRefused = (error: Error): void => {
+      cause ??= error;
+    };
+    for (const request of requests) this.send(request, false, ignore, onRefused);
+    this.send(
+      EXEC,
+      false,
+      (replies) => {
+        if (Array.isArray(replies)) resolve(replies);
+        else reject(new ServerError('ERR_KVASIR_WATCH', 'A watched key has changed, so nothing has run.'));
+      },
+      (error) => {
+        const isAborted = error instanceof ReplyError && cause instanceof ReplyError;
+        reject(
+          isAborted ? Object.assign(new ReplyError(`${error.message} ${cause?.message}`), { cause }) : error,
+        );
+      },
+    );
   }
 
   /** Resolves when every request has been answered or rejected. To be called after the server has ended. */
@@ -127,7 +171,12 @@ export class LocalClient {
 
   /** Waits for the replies to the requests so far. Gives up when none arrives for a while, as behind a blocking command. */
   async drain(): Promise<void> {
-    const target = this.#sent;
+    let target = Number.POSITIVE_INFINITY;
+    const noteTarget = (): void => {
+      if (this.#held === undefined) target = this.#sent;
+      else this.#held.push(noteTarget);
+    };
+    noteTarget();
     for (let idle = 0; !this.#closed && this.#received < target && idle < DRAIN_IDLE_POLLS; ) {
       const before = this.#received;
       await sleep(DRAIN_POLL_MS);

@@ -17,17 +17,18 @@ const REFUSED: Record<Method, Readonly<Record<string, string>>> = {
     watch: 'No other client runs between two callSync() without an await between them.',
     shutdown: 'Use close().',
   },
-  multi: Object.fromEntries(
-    ['multi', 'exec', 'discard', 'watch', 'reset', 'quit'].map((name) => [
+  multi: Object.fromEntries([
+    ...['multi', 'exec', 'discard', 'watch', 'reset', 'quit'].map((name) => [
       name,
       'It begins and ends the transaction itself.',
     ]),
-  ),
+    ...['auth', 'hello'].map((name) => [name, 'Use call().']),
+  ]),
 };
 
-/** The first words of UNPAIRED and REFUSED. */
+/** The first words of UNPAIRED and REFUSED, and AUTH. */
 const NOTABLE =
-  /^(?:[ps]?(?:un)?subscribe|monitor|p?sync|replconf|hello|client|script|multi|exec|discard|watch|reset|quit|shutdown)(?= |$)/i;
+  /^(?:[ps]?(?:un)?subscribe|monitor|p?sync|replconf|hello|client|script|multi|exec|discard|watch|reset|quit|shutdown|auth)(?= |$)/i;
 const MAX_ORDINARY_NAMES = 2000;
 const MAX_NAME_LENGTH = 32;
 /** A cache of names that NOTABLE does not match. */

@@ -9,6 +9,7 @@ export type KitRequests = Pick<
   | 'setClock'
   | 'capture'
   | 'restore'
+  | 'awaitsAofBase'
   | 'setFrozen'
   | 'dropRelayedClients'
   | 'crash'
@@ -37,6 +38,11 @@ export class Kit {
   /** `state` null: no data, and everything else as at the start. */
   restore(state: ServerState | null, clock: ClockSetting, how: Restoration): void {
     this.state.restore(state, how, () => this.clock.set(clock, 0));
+  }
+
+  /** After restore(), the AOF on disk has the old data and takes no writes until it has a new base. */
+  awaitsAofBase(): boolean {
+    return this.server.aof.awaitingFirstBase;
   }
 
   trackStreamFollowers(): void {

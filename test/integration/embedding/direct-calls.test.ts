@@ -286,7 +286,7 @@ describe('callSync()', () => {
   test('leaves no write for process.exit() to lose while an fsync runs', async () => {
     const dir = temporaryDir();
     const server = await startEmbedded({ dir });
-    const file = join(dir, 'appendonlydir/appendonly.aof.1.incr.aof');
+    const file = join(dir, 'appendonlydir/dump.rdb.aof.1.incr.aof');
     let unwritten = 0;
     // An fsync starts once a second.
     for (let size = 0, until = performance.now() + 1200; performance.now() < until; ) {
@@ -377,5 +377,35 @@ describe('callSync()', () => {
     expect([await write, primary.callSync('GET', 'new')]).toEqual([2, '2']);
     await group.faults.freeze(primary);
     expect(() => primary.callSync('PING')).toThrow(wouldBlock('frozen'));
+  });
+});
+
+describe.each([false, true])('multi() where MULTI can be refused, worker: %s', (worker) => {
+  const twice = [
+    ['INCR', 'n'],
+    ['INCR', 'n'],
+  ] as const;
+
+  test('runs nothing for a user who has lost it, and keeps the order of calls', async () => {
+    const server = await startEmbedded({ worker, user: 'app on >pw ~* +@all' });
+    await server.multi(twice);
+    await server.call('AUTH', 'app', 'pw');
+    const value = Buffer.from('10');
+    const calls = [server.multi(twice), server.call('INCRBY', 'n', value), server.multi(twice)];
+    value.fill('9');
+    calls.push(server.call('ACL', 'SETUSER', 'app', '-multi'));
+    calls.push(
+      server.multi(twice).catch((error) => error.code),
+      server.call('GET', 'n'),
+    );
+    const closed = server.close();
+    expect(await Promise.all(calls)).toEqual([[3, 4], 14, [15, 16], 'OK', 'NOPERM', '16']);
+    await closed;
+  });
+
+  test('runs nothing if rename-command has removed it', async () => {
+    const server = await startEmbedded({ worker, 'rename-command': ['MULTI', ''] });
+    await expect(server.multi(twice)).rejects.toThrow('unknown command');
+    expect(await server.call('GET', 'n')).toBeNull();
   });
 });

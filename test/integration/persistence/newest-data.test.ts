@@ -4,6 +4,7 @@ import {
   cpSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   utimesSync,
@@ -221,7 +222,6 @@ test('an AOF that is named after its snapshot is not passed over', async () => {
   await expectRefusal(dir, options, 'with the AOF off');
 });
 
-/** Writes an AOF of the usual name that does not name its server, as release 0.8 does. */
 test('a snapshot that is also the base, as after a restore, starts until the AOF has writes', async () => {
   const dir = temporaryDirectory();
   await run(dir, ON, [], { save: false });
@@ -259,6 +259,71 @@ test("an embedded server does not load another's AOF of the usual name", async (
   const fresh = temporaryDirectory();
   await run(fresh, IMPLIED, ['SET order mine'], { save: false });
   expect([await run(fresh, other), await run(fresh, IMPLIED)]).toEqual([null, 'mine']);
+});
+
+test('an embedded server that has dropped appendonly before its first save is refused', async () => {
+  const [dir, options] = [temporaryDirectory(), { dbfilename: 'app.rdb' }];
+  await run(dir, { ...options, ...ON, appendfilename: 'appendonly.aof' }, ['SET order mine'], {
+    save: false,
+  });
+  await expect(run(dir, options)).rejects.toThrow("If it is this server's, set appendonly yes");
+  expect(await run(dir, { ...options, ...ON })).toBe('mine');
+});
+
+test('a server with appendonly keeps its AOF when its snapshot is renamed', async () => {
+  const dir = temporaryDirectory();
+  await run(dir, ON, ['SET order old', 'SAVE', 'SET order new'], { save: false });
+  renameSync(join(dir, 'dump.rdb'), join(dir, 'app.rdb'));
+  expect(await run(dir, { dbfilename: 'app.rdb', ...ON })).toBe('new');
+});
+
+test("the AOF of a replica's full sync is not taken by another server in the directory", async () => {
+  const [dir, primary] = [temporaryDirectory(), createServer({ 'repl-diskless-sync-delay': 0 })];
+  onTestFinished(() => primary.close());
+  const replica = createServer({ dir, replicaof: ['127.0.0.1', (await primary.listen()).port] });
+  await primary.call('SET', 'order', 'mine');
+  await replica.listen();
+  await replica.synced();
+  await replica.close();
+  expect(await run(dir, { dbfilename: 'b.rdb', ...ON }, ['SET order other'])).toBeNull();
+  expect(await run(dir, IMPLIED)).toBe('mine');
+});
+
+test('an AOF that another program has begun beside the implied one is not passed over', async () => {
+  const dir = temporaryDirectory();
+  await run(dir, IMPLIED, ['SET order old']);
+  await run(dir, { ...ON, appendfilename: 'appendonly.aof' }, ['SET order new'], { save: false });
+  for (const options of [IMPLIED, ON]) await expect(run(dir, options)).rejects.toThrow('may both be');
+});
+
+test('an AOF loads although rename-command has removed commands in it', async () => {
+  const dir = temporaryDirectory();
+  await run(dir, IMPLIED, ['SET order old', 'FUNCTION FLUSH', 'FLUSHALL', 'SET order new'], { save: false });
+  const removed = ['SELECT', 'FLUSHALL', 'FUNCTION'].map((name) => [name, '']);
+  expect(await run(dir, { 'rename-command': removed })).toBe('new');
+});
+
+test('after reset(), the files have neither the old data nor a gap', async () => {
+  const [dir, copy] = [temporaryDirectory(), temporaryDirectory()];
+  const server = createServer({ dir });
+  onTestFinished(() => server.close());
+  await server.listen();
+  await server.call('SET', 'order', 'old');
+  await server.reset();
+  server.callSync('APPEND', 'order', 'new');
+  await server.call('PING');
+  cpSync(dir, copy, { recursive: true });
+  expect(await run(copy, IMPLIED)).toBe('new');
+});
+
+test('a start waits for the files of a server that has just been closed', async () => {
+  const dir = temporaryDirectory();
+  const old = createServer({ dir });
+  await old.listen();
+  await old.call('SET', 'order', 'kept');
+  const closed = old.close();
+  expect(await run(dir, IMPLIED)).toBe('kept');
+  await closed;
 });
 
 test('a snapshot whose keys have expired does not stop the second start', async () => {
