@@ -7,7 +7,7 @@ test.each([
   ['compose.yaml', 1],
   ['deploy/compose.group.yaml', 3],
 ])('%s gives each service its own named volume on /data, and a /tmp', async (file, count) => {
-  const env = { ...process.env, KVASIR_PASSWORD: 'secret' };
+  const env = { ...process.env, KVASIR_PASSWORD: 'secret', KVASIR_BUS_PASSWORD: 'another' };
   const model = JSON.parse(
     await run(packageRoot, ['docker-compose', '-f', file, 'config', '--format', 'json'], env),
   );
