@@ -4,6 +4,7 @@ import { statfsSync } from 'node:fs';
 import { toPath } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { monotonicMs } from '../base/clock.js';
+import { Deadline } from '../base/deadline.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
 import { sleep } from '../base/timers.js';
@@ -159,18 +160,18 @@ export class Publisher {
 
   /** Gives the sealed chains one more attempt, for up to `waitMs`. Each stored part of a snapshot renews that time. */
   async close(waitMs: number): Promise<void> {
-    let deadline = monotonicMs() + waitMs;
+    let deadline = new Deadline(waitMs);
     const snapshots = this.#chains.filter(({ header }) => header.snapshotIntervalMs !== null);
     const progress = (): number => snapshots.reduce((sum, { storedFiles }) => sum + storedFiles, 0);
     let stored = progress();
     for (const chain of this.#chains) chain.failures = 0;
     try {
-      while (monotonicMs() < deadline && this.#chains.some(({ failures }) => failures === 0)) {
+      while (!deadline.hasPassed && this.#chains.some(({ failures }) => failures === 0)) {
         this.#publishDue();
         await sleep(5);
         const before = stored;
         stored = progress();
-        if (stored > before) deadline = monotonicMs() + waitMs;
+        if (stored > before) deadline = new Deadline(waitMs);
       }
     } finally {
       for (const chain of this.#chains.splice(0)) {

@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { monotonicMs } from '../base/clock.js';
+import { Deadline } from '../base/deadline.js';
 import { parseInfo } from '../base/info-text.js';
 import { type CommandReply, ReplyError } from '../base/reply-reader.js';
 import { ServerError } from '../base/server-error.js';
@@ -177,14 +178,14 @@ async function form(servers: readonly EmbeddedServer[], shards: number): Promise
   const primaries = servers.slice(0, shards);
   const callAll = (command: string, ...args: CommandArgument[]): Promise<CommandReply[]> =>
     Promise.all(servers.map((server) => server.call(command, ...args)));
-  const deadline = monotonicMs() + READY_TIMEOUT_MS;
+  const deadline = new Deadline(READY_TIMEOUT_MS);
   const waitForAll = async (
     goal: string,
     request: [string, string],
     reached: (reply: CommandReply) => boolean,
   ): Promise<void> => {
     while (!(await callAll(...request)).every(reached)) {
-      if (monotonicMs() > deadline)
+      if (deadline.hasPassed)
         throw new ServerError('ETIMEDOUT', `createCluster() timed out waiting for ${goal}.`);
       await sleep(POLL_MS);
     }

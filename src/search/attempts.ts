@@ -1,11 +1,11 @@
-import { monotonicMs } from '../base/clock.js';
+import { Deadline } from '../base/deadline.js';
 import { ReplyError } from '../base/reply-reader.js';
 
 const LONGEST_PAUSE_MS = 100;
 
 /** Paces the attempts at something that fails while the cluster changes. */
 export class Attempts {
-  #deadline: number | null = null;
+  #deadline: Deadline | null = null;
   #pauseMs = 1;
 
   /** The patience counts from the first failure. */
@@ -13,8 +13,8 @@ export class Attempts {
 
   /** Waits before the next attempt. @throws ReplyError with `reason` if there will be none. */
   async failed(reason: string): Promise<void> {
-    this.#deadline ??= monotonicMs() + this.patienceMs;
-    if (monotonicMs() > this.#deadline) throw new ReplyError(`TRYAGAIN ${reason}`);
+    this.#deadline ??= new Deadline(this.patienceMs);
+    if (this.#deadline.hasPassed) throw new ReplyError(`TRYAGAIN ${reason}`);
     await new Promise((resolve) => setTimeout(resolve, this.#pauseMs * (0.5 + Math.random())).unref());
     this.#pauseMs = Math.min(2 * this.#pauseMs, LONGEST_PAUSE_MS);
   }

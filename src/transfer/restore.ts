@@ -1,6 +1,6 @@
 /** A restore: a transfer from RDB files into a target that clients may be using. It can be repeated after an interruption. */
 
-import { counted } from '../client/cluster/node-state.js';
+import { counted } from '../base/counted.js';
 import type { CopyPlan } from './check/preflight.js';
 import type { Policy } from './policy.js';
 import type { Report } from './report.js';

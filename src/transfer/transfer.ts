@@ -4,7 +4,7 @@
  */
 
 import { once } from 'node:events';
-import { counted } from '../client/cluster/node-state.js';
+import { counted } from '../base/counted.js';
 import { RefusalError, ToolError } from '../client/errors.js';
 import type { DataRecord } from '../native/import.js';
 import { type CopyPlan, preflight } from './check/preflight.js';

@@ -5,7 +5,7 @@ import { expect, onTestFailed, onTestFinished } from 'vitest';
 import { type Fields, parseInfo } from '../../src/base/info-text.js';
 import { list, type Summary } from '../../src/cli/backup/list.js';
 import { type RestoreOptions, restore } from '../../src/cli/backup/restore.js';
-import { Report } from '../../src/cli/cluster/screen.js';
+import { Report } from '../../src/cli/report.js';
 import { createServer } from '../../src/index.js';
 import { type KvasirSettings, startKvasir } from './kvasir.js';
 import type { RespClient } from './resp-client.js';

@@ -2,7 +2,7 @@
 import { type ChainSummary, formatTime } from '../../backup/archive/manifest.js';
 import { Timeline, type TimeRange } from '../../backup/archive/timeline.js';
 import { ToolError } from '../../client/errors.js';
-import type { Report } from '../cluster/screen.js';
+import type { Report } from '../report.js';
 import { formatSlots, nameOfDeployment, openArchive, type SelectOptions } from './select.js';
 
 export interface ListOptions extends SelectOptions {

@@ -1,6 +1,6 @@
 /** `kvasir backup now`: returns when the store has every write that was acknowledged before. */
 
-import { monotonicMs } from '../../base/clock.js';
+import { Deadline } from '../../base/deadline.js';
 import type { Fields } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { sleep } from '../../base/timers.js';
@@ -9,7 +9,7 @@ import { Deployment } from '../../transfer/server/deployment.js';
 import { requireNoOpenSlots } from '../../transfer/server/scan.js';
 import type { Shard } from '../../transfer/server/shard.js';
 import { type AccessOptions, endpointOf, parseServer, withAskedPassword } from '../access.js';
-import type { Report } from '../cluster/screen.js';
+import type { Report } from '../report.js';
 import { findPrimary } from './target.js';
 import { describeTime } from './time.js';
 
@@ -43,7 +43,7 @@ export async function backUpNow(server: string, options: NowOptions, report: Rep
 
 /** Returns a time that restores the shard's present data. @throws NodeError */
 async function backUpShard(shard: Shard, waitSeconds: number, report: Report): Promise<number> {
-  const deadline = monotonicMs() + waitSeconds * 1000;
+  const deadline = new Deadline(waitSeconds * 1000);
   const second = await request(shard, waitSeconds);
   for (;;) {
     const info = await readState(shard);
@@ -54,7 +54,7 @@ async function backUpShard(shard: Shard, waitSeconds: number, report: Report): P
     }
     if (info.backup_state === 'failing' && Number(info.backup_last_error_time) >= second)
       throw new NodeError(shard.name, `its backup is failing. ${info.backup_last_error}`);
-    if (monotonicMs() > deadline)
+    if (deadline.hasPassed)
       throw new NodeError(
         shard.name,
         `its data were not stored within ${waitSeconds} s. See INFO backup, or raise --wait.`,
@@ -65,11 +65,11 @@ async function backUpShard(shard: Shard, waitSeconds: number, report: Report): P
 
 /** Until the shard's clock reaches `time`, later writes could still become part of that time. @throws NodeError */
 async function waitForClock(shard: Shard, time: number, waitSeconds: number): Promise<void> {
-  const deadline = monotonicMs() + (waitSeconds + 1) * 1000;
+  const deadline = new Deadline((waitSeconds + 1) * 1000);
   for (;;) {
     const leftMs = time - (await readClock(shard));
     if (leftMs <= 0) return;
-    if (monotonicMs() + leftMs > deadline)
+    if (leftMs > deadline.leftMs)
       throw new NodeError(
         shard.name,
         `its data are stored, but its clock is ${Math.ceil(leftMs / 1000)} s behind the backup's. Correct it, or raise --wait.`,

@@ -13,7 +13,7 @@ import { megabytes } from '../../client/room.js';
 import { MIN_TIER_SIZE } from '../../config/tier.js';
 import { IN_MEMORY } from '../../server/tier.js';
 import { isUndoCopy } from '../../transfer/save/shard-copy.js';
-import type { Report } from '../cluster/screen.js';
+import type { Report } from '../report.js';
 
 const DISK_TMPDIR = '/var/tmp';
 /** Values fill half of a tier's file, so the rest of the free space holds an RDB file of them. */

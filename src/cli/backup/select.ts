@@ -8,7 +8,7 @@ import type { Store } from '../../backup/store/store.js';
 import { type Slots, subtract } from '../../base/slots.js';
 import { ToolError } from '../../client/errors.js';
 import { backupDestination } from '../../config/validate.js';
-import type { Report } from '../cluster/screen.js';
+import type { Report } from '../report.js';
 import { describeTime, parseTime } from './time.js';
 
 export interface SelectOptions {

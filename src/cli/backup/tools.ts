@@ -3,7 +3,7 @@
 import { BackupError } from '../../backup/store/store.js';
 import { strerror } from '../../base/errno.js';
 import { ToolError } from '../../client/errors.js';
-import { processScreen, Report } from '../cluster/screen.js';
+import { processScreen, Report } from '../report.js';
 import { type ListOptions, list } from './list.js';
 import { backUpNow, type NowOptions } from './now.js';
 import { type RestoreOptions, restore } from './restore.js';

@@ -4,10 +4,10 @@ import { DamageError, listParts, readManifest, readParts } from '../../backup/ar
 import { type ChainSummary, formatTime } from '../../backup/archive/manifest.js';
 import { Timeline } from '../../backup/archive/timeline.js';
 import { BackupError, type Store } from '../../backup/store/store.js';
+import { counted } from '../../base/counted.js';
 import { sleep } from '../../base/timers.js';
-import { counted } from '../../client/cluster/node-state.js';
 import { ToolError } from '../../client/errors.js';
-import type { Report } from '../cluster/screen.js';
+import type { Report } from '../report.js';
 import { replay } from './replay.js';
 import { countKeys, withScratchDirectory } from './scratch.js';
 import { temporaryParent } from './scratch-tier.js';

@@ -2,9 +2,9 @@
 import { fromUtf8 } from '../../base/bytes.js';
 import type { Connection } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
+import type { Report } from '../report.js';
 import { formatRaw } from '../shell/format.js';
 import type { Frame } from '../shell/frame.js';
-import type { Report } from './screen.js';
 
 export interface CallTarget {
   readonly name: string;

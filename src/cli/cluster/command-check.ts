@@ -1,5 +1,6 @@
 /** `kvasir cluster check` and `kvasir cluster info`: list the nodes and their problems. */
 
+import { counted } from '../../base/counted.js';
 import { printable } from '../../base/printable.js';
 import { productOf } from '../../base/product.js';
 import { SLOTS } from '../../base/slots.js';
@@ -8,7 +9,7 @@ import { checkBackups } from '../../client/cluster/backup-health.js';
 import { type Findings, findings } from '../../client/cluster/check.js';
 import { compareDefinitions } from '../../client/cluster/differences.js';
 import { countKeys, totalKeys } from '../../client/cluster/keys.js';
-import { counted, formatSlots, shortId } from '../../client/cluster/node-state.js';
+import { formatSlots, shortId } from '../../client/cluster/node-state.js';
 import { compareSettings } from '../../client/cluster/settings.js';
 import { ClusterView, type Member } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';

@@ -1,9 +1,10 @@
 /** `kvasir cluster create`: forms a cluster from empty nodes. */
+
+import { counted } from '../../base/counted.js';
 import { type Address, formatAddress } from '../../client/address.js';
 import { MIN_VOTERS_FOR_FAILOVER } from '../../client/cluster/controller.js';
 import { hasModeOn, mixedModeProblem, readDurableNodes } from '../../client/cluster/durable.js';
 import { totalKeys } from '../../client/cluster/keys.js';
-import { counted } from '../../client/cluster/node-state.js';
 import { peerAddress } from '../../client/cluster/peer-address.js';
 import { ClusterView, type Member, openMember } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';

@@ -1,9 +1,10 @@
 /** `kvasir cluster fix`: gives one owner to each slot that is open, unassigned or claimed by several nodes. */
+
+import { counted } from '../../base/counted.js';
 import type { Address } from '../../client/address.js';
 import type { Findings } from '../../client/cluster/check.js';
 import { readController } from '../../client/cluster/controller.js';
 import { countKeys } from '../../client/cluster/keys.js';
-import { counted } from '../../client/cluster/node-state.js';
 import { strandedReplicas } from '../../client/cluster/stranded.js';
 import { ClusterView, type Member, openMember, withAddresses } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';

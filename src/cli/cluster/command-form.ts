@@ -2,13 +2,14 @@
  * `kvasir cluster form`: makes a list of nodes one cluster, for orchestrators that run it at every deployment. It may be
  * repeated and interrupted. Once the cluster exists, it never assigns a slot.
  */
-import { monotonicMs } from '../../base/clock.js';
+
+import { counted } from '../../base/counted.js';
+import { Deadline } from '../../base/deadline.js';
 import { sleep } from '../../base/timers.js';
 import type { Address } from '../../client/address.js';
 import { noMajorityAdvice, readController } from '../../client/cluster/controller.js';
 import { totalKeys } from '../../client/cluster/keys.js';
 import { isLeaderless, leaderlessAdvice, readShards } from '../../client/cluster/leaderless.js';
-import { counted } from '../../client/cluster/node-state.js';
 import { strandedReplicas } from '../../client/cluster/stranded.js';
 import { ClusterView, type Member, openMember, withAddresses } from '../../client/cluster/view.js';
 import { NodeError, ToolError } from '../../client/errors.js';
@@ -68,7 +69,7 @@ async function waitForNodes(
   { access, report, waitMs }: Context,
   addresses: readonly Address[],
 ): Promise<Member[]> {
-  const deadline = monotonicMs() + waitMs;
+  const deadline = new Deadline(waitMs);
   for (let printed = ''; ; await sleep(RETRY_MS)) {
     const nodes: Member[] = [];
     try {
@@ -83,7 +84,7 @@ async function waitForNodes(
       ClusterView.of(nodes).close();
       if (!(error instanceof NodeError) || /^(NOAUTH|WRONGPASS|NOPERM|DENIED|ERR) /.test(error.detail))
         throw error;
-      if (monotonicMs() > deadline) throw new ToolError(`Timed out waiting for ${error.message}`);
+      if (deadline.hasPassed) throw new ToolError(`Timed out waiting for ${error.message}`);
       if (error.message !== printed) report.line(`  waiting: ${error.message}`);
       printed = error.message;
     }

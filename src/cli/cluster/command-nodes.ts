@@ -1,12 +1,13 @@
 /** `kvasir cluster add-node` and `kvasir cluster del-node`. */
 
+import { counted } from '../../base/counted.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { type Address, formatAddress } from '../../client/address.js';
 import { readController } from '../../client/cluster/controller.js';
 import { mixedModeProblem, readDurableNodes } from '../../client/cluster/durable.js';
 import { totalKeys } from '../../client/cluster/keys.js';
 import { isLeaderless, leaderlessAdvice, readShards } from '../../client/cluster/leaderless.js';
-import { counted, type NodeState } from '../../client/cluster/node-state.js';
+import type { NodeState } from '../../client/cluster/node-state.js';
 import { peerAddress } from '../../client/cluster/peer-address.js';
 import { isAwaited, strandedReplicas } from '../../client/cluster/stranded.js';
 import { type AbsentNode, ClusterView, type Member } from '../../client/cluster/view.js';

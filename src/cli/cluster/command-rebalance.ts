@@ -1,8 +1,9 @@
 /** `kvasir cluster rebalance`: evens out slots, keys, memory or load. */
 
+import { counted } from '../../base/counted.js';
 import { SLOTS } from '../../base/slots.js';
 import type { Address } from '../../client/address.js';
-import { counted, type Move, type NodeState } from '../../client/cluster/node-state.js';
+import type { Move, NodeState } from '../../client/cluster/node-state.js';
 import type { ClusterView } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
 import { type RebalanceGoals, rebalancePlan } from '../../client/moves/plan-moves.js';

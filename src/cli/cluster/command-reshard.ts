@@ -1,8 +1,8 @@
 /** `kvasir cluster reshard`: moves a number of slots to one primary. */
 
+import { counted } from '../../base/counted.js';
 import { SLOTS } from '../../base/slots.js';
 import type { Address } from '../../client/address.js';
-import { counted } from '../../client/cluster/node-state.js';
 import type { ClusterView, Member } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
 import { reshardPlan } from '../../client/moves/plan-moves.js';

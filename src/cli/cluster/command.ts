@@ -10,6 +10,7 @@ import {
 } from '../access.js';
 import { address, count, integer, port, positive } from '../arguments.js';
 import { runTool } from '../exit-code.js';
+import { processScreen, Report, type Screen } from '../report.js';
 import { addUndoOptions } from '../transfer-options.js';
 import { runBackup } from './command-backup.js';
 import { type CallOptions, runCall, runSetTimeout } from './command-call.js';
@@ -33,7 +34,6 @@ import { type RestartOptions, runRestart } from './restart/command.js';
 import { runHandOver } from './restart/hand-over.js';
 import { type RestoreOptions, runRestore } from './restore/command.js';
 import type { PlanOptions } from './run-plan.js';
-import { processScreen, Report, type Screen } from './screen.js';
 import { addValkeySpellings } from './valkey-spellings.js';
 
 const SLOTS = 16_384;

@@ -1,6 +1,6 @@
 /** The settings that every cluster command receives. */
 import type { Access } from '../../client/connection.js';
-import type { Report } from './screen.js';
+import type { Report } from '../report.js';
 
 export interface Context {
   readonly report: Report;

@@ -3,11 +3,11 @@
  * their current addresses.
  */
 
-import { monotonicMs } from '../../base/clock.js';
+import { counted } from '../../base/counted.js';
+import { Deadline } from '../../base/deadline.js';
 import { sleep } from '../../base/timers.js';
 import { formatAddress } from '../../client/address.js';
 import { mayElectLeader, readController } from '../../client/cluster/controller.js';
-import { counted } from '../../client/cluster/node-state.js';
 import { healthOf } from '../../client/cluster/nodes-text.js';
 import { type PeerAddress, peerAddress } from '../../client/cluster/peer-address.js';
 import { ClusterView, idAt, type Member, ownLine } from '../../client/cluster/view.js';
@@ -48,9 +48,9 @@ export async function fixAddresses(context: Context, members: readonly Member[])
   }
   if (context.dryRun) return 'planned';
   if (!context.yes && !(await report.confirm('Reconnect these nodes?'))) return 'declined';
-  const deadline = monotonicMs() + context.waitMs;
+  const deadline = new Deadline(context.waitMs);
   while (lost.length > 0) {
-    if (monotonicMs() > deadline) {
+    if (deadline.hasPassed) {
       const { node, peer } = lost[0]!;
       throw new ToolError(
         `${node.name} still does not reach ${peer.name}. Check its bus port ${peer.busPort} and its cluster-announce-ip.`,

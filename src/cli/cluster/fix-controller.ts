@@ -1,4 +1,6 @@
 /** The steps of `kvasir cluster fix` in a durable cluster: it gets the controller a majority, and each shard a primary. */
+
+import { counted } from '../../base/counted.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import {
   absentVoters,
@@ -14,7 +16,6 @@ import {
   readShards,
   type ShardCopies,
 } from '../../client/cluster/leaderless.js';
-import { counted } from '../../client/cluster/node-state.js';
 import type { ClusterView } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
 import type { Context } from './context.js';

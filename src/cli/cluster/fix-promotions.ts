@@ -1,6 +1,6 @@
 /** The step of `kvasir cluster fix` for unreachable primaries: their replicas take over before any slot is reassigned. */
 
-import { counted } from '../../client/cluster/node-state.js';
+import { counted } from '../../base/counted.js';
 import type { StrandedReplica } from '../../client/cluster/stranded.js';
 import type { ClusterView } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';

@@ -1,7 +1,8 @@
 /** Describes and runs the steps of plan-fix.ts. */
 
+import { counted } from '../../base/counted.js';
 import { ReplyError } from '../../base/reply-reader.js';
-import { counted, formatSlots, slotSet } from '../../client/cluster/node-state.js';
+import { formatSlots, slotSet } from '../../client/cluster/node-state.js';
 import type { ClusterView, Member } from '../../client/cluster/view.js';
 import type { Argument } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';

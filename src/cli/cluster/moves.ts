@@ -1,14 +1,15 @@
 /** Runs slot moves, atomically where both nodes support it. */
 
-import { counted, formatSlots, type Move } from '../../client/cluster/node-state.js';
+import { counted } from '../../base/counted.js';
+import { formatSlots, type Move } from '../../client/cluster/node-state.js';
 import type { ClusterView, Member } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
 import { migratesAtomically, mixesUpDatabases, moveAtomically } from '../../client/moves/atomic.js';
 import type { MoveRoom } from '../../client/moves/move-room.js';
+import type { Progress } from '../report.js';
 import type { Context, MoveOptions } from './context.js';
 import { KeyMover } from './key-mover.js';
 import { requireMajority } from './require-durable.js';
-import type { Progress } from './screen.js';
 import { waitForAgreement } from './waiting.js';
 
 export function describeMove({ from, to, slots }: Move): string {

@@ -1,8 +1,8 @@
 /** Where the nodes run, and whether replicas would be safer with other primaries: `check` and its --repair-placement. */
 
+import { counted } from '../../base/counted.js';
 import { readController } from '../../client/cluster/controller.js';
 import { describeExposures } from '../../client/cluster/exposures.js';
-import { counted } from '../../client/cluster/node-state.js';
 import { peerAddress } from '../../client/cluster/peer-address.js';
 import type { ClusterView, Member } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';

@@ -2,9 +2,11 @@
  * The steps that reshard and rebalance share: checking the cluster, showing and saving a plan, and continuing
  * an unfinished one.
  */
+
+import { counted } from '../../base/counted.js';
 import { errorCode } from '../../base/errno.js';
 import type { Address } from '../../client/address.js';
-import { counted, type Move } from '../../client/cluster/node-state.js';
+import type { Move } from '../../client/cluster/node-state.js';
 import { compareSettings, databaseProblem } from '../../client/cluster/settings.js';
 import { ClusterView } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';

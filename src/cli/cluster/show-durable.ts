@@ -1,4 +1,6 @@
 /** The `durable-replication` output of `kvasir cluster check` and `info`. */
+
+import { counted } from '../../base/counted.js';
 import {
   absentVoters,
   MIN_VOTERS_FOR_FAILOVER,
@@ -15,7 +17,6 @@ import {
   syncProblems,
 } from '../../client/cluster/durable.js';
 import { isLeaderless, leaderlessAdvice, readShards } from '../../client/cluster/leaderless.js';
-import { counted } from '../../client/cluster/node-state.js';
 import type { ClusterView } from '../../client/cluster/view.js';
 import { readInfo } from '../../client/info.js';
 import type { Context } from './context.js';

@@ -1,6 +1,6 @@
 /** Polls the nodes until a change has spread over the cluster bus. */
 
-import { monotonicMs } from '../../base/clock.js';
+import { Deadline } from '../../base/deadline.js';
 import { sleep } from '../../base/timers.js';
 import { agreed, joined } from '../../client/cluster/check.js';
 import { readController } from '../../client/cluster/controller.js';
@@ -20,11 +20,11 @@ export async function until(
   view: ClusterView,
   good: (view: ClusterView) => boolean | Promise<boolean>,
 ) {
-  const deadline = monotonicMs() + waitMs;
+  const deadline = new Deadline(waitMs);
   for (;;) {
     const now = await view.refresh();
     if (await good(now)) return true;
-    if (monotonicMs() > deadline) return false;
+    if (deadline.hasPassed) return false;
     await sleep(PERIOD_MS);
   }
 }
@@ -113,11 +113,11 @@ async function untilAll(
   { members }: ClusterView,
   holds: (connection: Requester) => Promise<boolean>,
 ): Promise<boolean> {
-  const deadline = monotonicMs() + waitMs;
+  const deadline = new Deadline(waitMs);
   for (;;) {
     const results = await Promise.all(members.map(({ connection }) => holds(connection)));
     if (results.every(Boolean)) return true;
-    if (monotonicMs() > deadline) return false;
+    if (deadline.hasPassed) return false;
     await sleep(PERIOD_MS);
   }
 }

@@ -1,7 +1,7 @@
 /** `kvasir functions …`: libraries of functions on a server, or on all primaries of a cluster. */
 
 import type { Command } from 'commander';
-import { monotonicMs } from '../../base/clock.js';
+import { Deadline } from '../../base/deadline.js';
 import { parseInfo } from '../../base/info-text.js';
 import { sleep } from '../../base/timers.js';
 import { ClusterView } from '../../client/cluster/view.js';
@@ -17,8 +17,8 @@ import {
   withAskedPassword,
 } from '../access.js';
 import { positive } from '../arguments.js';
-import { processScreen, type Screen } from '../cluster/screen.js';
 import { runTool } from '../exit-code.js';
+import { processScreen, type Screen } from '../report.js';
 import { bundle } from './bundle.js';
 import { describeLibrary, type Library, librariesOf } from './libraries.js';
 
@@ -103,11 +103,11 @@ async function deleteLibrary(screen: Screen, library: string, options: ServerOpt
 }
 
 /** A node that has just started or joined is down for a few seconds. @throws NodeError */
-async function waitUntilServing(primary: Requester, deadline: number): Promise<void> {
+async function waitUntilServing(primary: Requester, deadline: Deadline): Promise<void> {
   for (; ; await sleep(POLL_MS)) {
     const info = parseInfo(String(await primary.request(['CLUSTER', 'INFO'])));
     if (!isDownWithAllSlots(info)) return;
-    if (monotonicMs() > deadline) requireServing(primary.name, info);
+    if (deadline.hasPassed) requireServing(primary.name, info);
   }
 }
 
@@ -133,7 +133,7 @@ async function eachPrimary(
     const { primaries, absentPrimaries } = view;
     if (absentPrimaries.length > 0)
       throw new ToolError('Some primaries of the cluster are unreachable. Nothing was changed.');
-    const deadline = monotonicMs() + access.timeoutMs;
+    const deadline = new Deadline(access.timeoutMs);
     for (const { connection } of changes ? primaries : []) await waitUntilServing(connection, deadline);
     // A primary that was down may have been replaced by its replica.
     for (const { connection } of (await view.refresh()).primaries) await work(connection);

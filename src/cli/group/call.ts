@@ -4,7 +4,7 @@ import { formatAddress } from '../../client/address.js';
 import { Connection } from '../../client/connection.js';
 import type { Endpoint } from '../access.js';
 import { callNodes } from '../cluster/call-nodes.js';
-import type { Report } from '../cluster/screen.js';
+import type { Report } from '../report.js';
 import { FRAMES } from '../shell/frame.js';
 import { readMembers } from './status.js';
 

@@ -11,8 +11,8 @@ import {
 } from '../access.js';
 import { address, count, port, positive } from '../arguments.js';
 import type { StartOptions } from '../cluster/local/layout.js';
-import { processScreen, Report, type Screen } from '../cluster/screen.js';
 import { runTool } from '../exit-code.js';
+import { processScreen, Report, type Screen } from '../report.js';
 import { runCall } from './call.js';
 import { runFailover } from './failover.js';
 import { type RestartOptions, runRestart } from './restart.js';

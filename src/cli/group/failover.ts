@@ -1,10 +1,10 @@
 /** `kvasir group failover` */
-import { monotonicMs } from '../../base/clock.js';
+import { Deadline } from '../../base/deadline.js';
 import { sleep } from '../../base/timers.js';
 import { type Address, formatAddress } from '../../client/address.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import type { Endpoint } from '../access.js';
-import type { Report } from '../cluster/screen.js';
+import type { Report } from '../report.js';
 import { ask, readGroup, readMembers } from './status.js';
 
 const POLL_MS = 50;
@@ -18,7 +18,7 @@ export async function runFailover(report: Report, seed: Endpoint, target?: Addre
   const to = target === undefined ? [] : ['TO', target.host, target.port];
   report.step(`Switching from ${formatAddress(former.address)}`);
   await ask(former, 'FAILOVER', ...to, 'TIMEOUT', timeoutMs);
-  for (const deadline = monotonicMs() + timeoutMs; monotonicMs() < deadline; await sleep(POLL_MS)) {
+  for (const deadline = new Deadline(timeoutMs); !deadline.hasPassed; await sleep(POLL_MS)) {
     const id = await primaryAt(former);
     const next = endpoints.get(id);
     if (next === undefined || next === former || (await primaryAt(next)) !== id) continue;

@@ -1,5 +1,5 @@
 /** `kvasir group restart`: restarts one node at a time, each while it is not the primary. */
-import { monotonicMs } from '../../base/clock.js';
+import { Deadline } from '../../base/deadline.js';
 import { parseInfo } from '../../base/info-text.js';
 import { sleep } from '../../base/timers.js';
 import { formatAddress } from '../../client/address.js';
@@ -9,7 +9,7 @@ import { ToolError } from '../../client/errors.js';
 import { readSetting } from '../../client/info.js';
 import type { Endpoint } from '../access.js';
 import { expandCommand, runNodeCommand } from '../cluster/restart/node-command.js';
-import type { Report } from '../cluster/screen.js';
+import type { Report } from '../report.js';
 import { runFailover } from './failover.js';
 import { ask, readGroup, readMembers } from './status.js';
 
@@ -103,11 +103,11 @@ async function healthyMembers(seed: Endpoint): ReturnType<typeof readMembers> {
 }
 
 async function retry<T>(waitMs: number, attempt: () => Promise<T>): Promise<T> {
-  for (const deadline = monotonicMs() + waitMs; ; await sleep(POLL_MS)) {
+  for (const deadline = new Deadline(waitMs); ; await sleep(POLL_MS)) {
     try {
       return await attempt();
     } catch (error) {
-      if (!(error instanceof ToolError) || monotonicMs() > deadline) throw error;
+      if (!(error instanceof ToolError) || deadline.hasPassed) throw error;
     }
   }
 }

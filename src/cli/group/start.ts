@@ -1,5 +1,5 @@
 /** `kvasir group start`: runs the nodes of a local group until a signal arrives. The nodes form the group by themselves. */
-import { monotonicMs } from '../../base/clock.js';
+import { Deadline } from '../../base/deadline.js';
 import { sleep } from '../../base/timers.js';
 import { type GroupState, isComplete, problemsOf } from '../../client/cluster/group.js';
 import { ToolError } from '../../client/errors.js';
@@ -12,7 +12,7 @@ import {
 } from '../cluster/local/layout.js';
 import { type Running, superviseNodes } from '../cluster/local/supervise.js';
 import { clientFlags } from '../cluster/local/tls.js';
-import type { Report } from '../cluster/screen.js';
+import type { Report } from '../report.js';
 import { applyGivenUsers, commandsForDroppedUsers } from './given-users.js';
 import { describeNode, readGroup, warnIfManual } from './status.js';
 
@@ -47,9 +47,9 @@ export async function runGroupStart(
 }
 
 async function waitForGroup(endpoint: Endpoint, count: number): Promise<GroupState> {
-  for (const deadline = monotonicMs() + endpoint.access.timeoutMs; ; await sleep(POLL_MS)) {
+  for (const deadline = new Deadline(endpoint.access.timeoutMs); ; await sleep(POLL_MS)) {
     const group = await readGroup(endpoint);
-    if (isComplete(group, count) || monotonicMs() > deadline) return group;
+    if (isComplete(group, count) || deadline.hasPassed) return group;
   }
 }
 

@@ -18,7 +18,7 @@ import { type Argument, Connection, type Value } from '../../client/connection.j
 import { NodeError, ToolError } from '../../client/errors.js';
 import { readInfo } from '../../client/info.js';
 import type { Endpoint } from '../access.js';
-import type { Report } from '../cluster/screen.js';
+import type { Report } from '../report.js';
 
 /** Uses a new connection, because a failover closes those of the primary. @throws NodeError */
 export async function ask({ address, access }: Endpoint, ...args: Argument[]): Promise<Value> {

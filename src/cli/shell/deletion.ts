@@ -1,6 +1,7 @@
 /** `kvasir cli --delete`: deletes the keys that match a pattern, with SCAN and UNLINK on every primary. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { monotonicMs } from '../../base/clock.js';
+import { counted } from '../../base/counted.js';
 import { printable, startOf } from '../../base/printable.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { type Address, parseAddress } from '../../client/address.js';
@@ -28,8 +29,6 @@ const SHOWN_NAME_BYTES = 200;
 const TERMINAL_PROGRESS_MS = 200;
 const LOG_PROGRESS_MS = 2000;
 
-const keyCount = (count: number): string => `${count} ${count === 1 ? 'key' : 'keys'}`;
-
 /** The keys that one pass has found or deleted. Shows their number while it grows. */
 class Tally {
   count = 0;
@@ -45,12 +44,12 @@ class Tally {
     const { isTTY } = process.stderr;
     if (monotonicMs() - this.#shownAtMs < (isTTY ? TERMINAL_PROGRESS_MS : LOG_PROGRESS_MS)) return;
     this.#shownAtMs = monotonicMs();
-    process.stderr.write(`${this.verb} ${keyCount(this.count)} so far${isTTY ? '\r' : '\n'}`);
+    process.stderr.write(`${this.verb} ${counted(this.count, 'key')} so far${isTTY ? '\r' : '\n'}`);
   }
 
   print(scope: string): void {
     if (process.stderr.isTTY) process.stderr.write('\x1b[K');
-    printLine(`${this.verb} ${keyCount(this.count)} ${scope}${this.#sample.length > 0 ? ':' : '.'}`);
+    printLine(`${this.verb} ${counted(this.count, 'key')} ${scope}${this.#sample.length > 0 ? ':' : '.'}`);
     for (const key of this.#sample) {
       const shown = startOf(key, SHOWN_NAME_BYTES);
       printLine(`  "${printable(shown)}"${shown === key ? '' : '...'}`);
@@ -97,7 +96,7 @@ class Deletion {
       deleted.print(this.scope);
     }
     if (this.#refused > 0)
-      throw new ToolError(`Kept ${keyCount(this.#refused)} that this user may not delete.`);
+      throw new ToolError(`Kept ${counted(this.#refused, 'key')} that this user may not delete.`);
     return true;
   }
 

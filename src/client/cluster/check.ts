@@ -1,8 +1,9 @@
 /** Finds the problems of a cluster from what its nodes report. */
 
+import { counted } from '../../base/counted.js';
 import { SLOTS } from '../../base/slots.js';
 import { SlotSet } from '../../cluster/view/slot-set.js';
-import { counted, formatSlots, type NodeState, shortId } from './node-state.js';
+import { formatSlots, type NodeState, shortId } from './node-state.js';
 import type { NodeLine } from './nodes-text.js';
 
 /** A node that was queried, with its CLUSTER NODES output. */

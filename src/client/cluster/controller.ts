@@ -1,6 +1,8 @@
 /** The controller of a durable cluster, as the nodes report it in INFO. */
+
+import { counted } from '../../base/counted.js';
 import { type Fields, parseInfo } from '../../base/info-text.js';
-import { counted, shortId } from './node-state.js';
+import { shortId } from './node-state.js';
 import type { ClusterView, Member } from './view.js';
 
 /** Fewer voters have no majority once one of them is lost. */

@@ -1,8 +1,9 @@
 /** Finds the shards of a durable cluster that have no working primary, and the newest copy of their data. */
+
+import { counted } from '../../base/counted.js';
 import { NodeError } from '../errors.js';
 import { readInfo } from '../info.js';
 import { totalKeys } from './keys.js';
-import { counted } from './node-state.js';
 import type { AbsentNode, ClusterView, Member } from './view.js';
 
 export interface Copy {

@@ -53,8 +53,3 @@ export function formatSlots(slots: Iterable<number>): string {
     .map(([first, last]) => (first === last ? `${first}` : `${first}-${last}`))
     .join(' ');
 }
-
-export function counted(count: number, what: string): string {
-  const plural = /[^aeiou]y$/.test(what) ? `${what.slice(0, -1)}ies` : `${what}s`;
-  return `${count} ${count === 1 ? what : plural}`;
-}

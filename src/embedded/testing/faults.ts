@@ -1,5 +1,5 @@
 /** Faults on request, for any set of embedded servers. */
-import { monotonicMs } from '../../base/clock.js';
+import { Deadline } from '../../base/deadline.js';
 import { ServerError } from '../../base/server-error.js';
 import { sleep } from '../../base/timers.js';
 import { invalidArgument } from '../options.js';
@@ -38,10 +38,9 @@ export function answers(server: EmbeddedServer): boolean {
 
 /** Polls on real timers. `failure` begins the message of a timeout. */
 export async function waitUntil(failure: string, reached: () => Promise<boolean>): Promise<void> {
-  const deadline = monotonicMs() + TIMEOUT_MS;
+  const deadline = new Deadline(TIMEOUT_MS);
   while (!(await reached())) {
-    if (monotonicMs() > deadline)
-      throw new ServerError('ETIMEDOUT', `${failure} within ${TIMEOUT_MS / 1000} s.`);
+    if (deadline.hasPassed) throw new ServerError('ETIMEDOUT', `${failure} within ${TIMEOUT_MS / 1000} s.`);
     await sleep(POLL_MS);
   }
 }

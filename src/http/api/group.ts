@@ -1,5 +1,5 @@
 /** Lists the members of a group, and switches its primary. */
-import { monotonicMs } from '../../base/clock.js';
+import { Deadline } from '../../base/deadline.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { sleep } from '../../base/timers.js';
 import { formatAddress } from '../../client/address.js';
@@ -45,7 +45,7 @@ export const switchOver: Endpoint<'switch-over'> = async (session, input) => {
     CATCH_UP_MS,
   ]);
   if (reply instanceof ReplyError) throw new NodeError(primary.name, reply.message);
-  for (const deadline = monotonicMs() + WAIT_MS; monotonicMs() < deadline; await sleep(POLL_MS))
+  for (const deadline = new Deadline(WAIT_MS); !deadline.hasPassed; await sleep(POLL_MS))
     if ((await readInfo(successor, 'group')).group_primary === to) return null;
   throw new HttpError(504, `${formatAddress(target)} has not taken over. See the log of ${primary.name}.`);
 };

@@ -1,6 +1,6 @@
 /** Repeats what a group's former primary has refused. Nothing else is repeated, because it may have run. */
 
-import { monotonicMs } from '../../base/clock.js';
+import { Deadline } from '../../base/deadline.js';
 import { sleep } from '../../base/timers.js';
 import { NOT_SERVING_ERROR } from '../../native/constants.js';
 import { HttpError } from '../errors.js';
@@ -21,14 +21,14 @@ export class NoPrimary extends HttpError {
 
 /** For work that is refused as a whole, with an HttpError that quotes the reply. */
 export async function untilServed<T>(attempt: () => Promise<T>): Promise<T> {
-  for (let deadline: number | undefined; ; await sleep(RETRY_MS)) {
+  for (let deadline: Deadline | undefined; ; await sleep(RETRY_MS)) {
     try {
       return await attempt();
     } catch (error) {
       if (!(error instanceof HttpError && error.message.endsWith(NOT_SERVING_ERROR))) throw error;
     }
-    deadline ??= monotonicMs() + MAX_PRIMARY_WAIT_S * 1000;
-    if (monotonicMs() > deadline) throw new NoPrimary();
+    deadline ??= new Deadline(MAX_PRIMARY_WAIT_S * 1000);
+    if (deadline.hasPassed) throw new NoPrimary();
   }
 }
 

@@ -3,6 +3,7 @@
  * user. A link that fails before then has run nothing, so another is tried.
  */
 import { monotonicMs } from '../../base/clock.js';
+import { Deadline } from '../../base/deadline.js';
 import { sleep } from '../../base/timers.js';
 import { NodeError } from '../../client/errors.js';
 import { HttpError } from '../errors.js';
@@ -108,9 +109,9 @@ export class Links {
   }
 
   async #acquireAt(choose: () => Target | null, caller: Caller, isAbandoned = () => false): Promise<Link> {
-    const deadline = monotonicMs() + MAX_PRIMARY_WAIT_S * 1000;
+    const deadline = new Deadline(MAX_PRIMARY_WAIT_S * 1000);
     let isVerified = false;
-    for (; !this.#pool.isClosed && !isAbandoned() && monotonicMs() < deadline; await sleep(RETRY_MS)) {
+    for (; !this.#pool.isClosed && !isAbandoned() && !deadline.hasPassed; await sleep(RETRY_MS)) {
       const target = choose();
       // Another node cannot apply protected mode to the caller, so its word alone is not enough.
       if (target !== 'local' && !isVerified) {

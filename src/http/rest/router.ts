@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { monotonicMs } from '../../base/clock.js';
+import { Deadline } from '../../base/deadline.js';
 import { sleep } from '../../base/timers.js';
 import { HttpError } from '../errors.js';
 import { Stopped } from '../pool.js';
@@ -146,9 +146,9 @@ export class RestRouter {
 
   /** Upstash's client gives up at any status, so a short restart must not produce one. */
   async #waitForLoad(): Promise<void> {
-    const deadline = monotonicMs() + MAX_LOAD_WAIT_S * 1000;
+    const deadline = new Deadline(MAX_LOAD_WAIT_S * 1000);
     while (this.backend.state() === 'loading') {
-      if (monotonicMs() > deadline) throw new HttpError(503, 'LOADING The server is loading its data.');
+      if (deadline.hasPassed) throw new HttpError(503, 'LOADING The server is loading its data.');
       await sleep(LOAD_POLL_MS);
     }
   }

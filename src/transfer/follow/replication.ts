@@ -1,7 +1,7 @@
 /** A copy by replication: a follower for each shard of the source. */
 
 import { monotonicMs } from '../../base/clock.js';
-import { counted } from '../../client/cluster/node-state.js';
+import { counted } from '../../base/counted.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { CommandTable } from '../../commands/registry.js';
 import type { Policy } from '../policy.js';

@@ -7,9 +7,9 @@ import { affectsLoading, type ChainSummary, newChainName } from '../../backup/ar
 import { TIER_PARAMETERS, tierSettings } from '../../backup/archive/tier-settings.js';
 import { DirectoryStore } from '../../backup/store/directory.js';
 import { ChainWriter } from '../../backup/upload/chain-writer.js';
+import { counted } from '../../base/counted.js';
 import { parseInfo } from '../../base/info-text.js';
 import { SLOTS } from '../../base/slots.js';
-import { counted } from '../../client/cluster/node-state.js';
 import { Connection } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { downloadRdb } from '../../client/rdb-download.js';

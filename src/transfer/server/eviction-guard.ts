@@ -1,7 +1,7 @@
 /** Stops a copy when its target evicts keys. Such a target reports no error: it accepts every write and drops other keys. */
 
+import { counted } from '../../base/counted.js';
 import { parseInfo } from '../../base/info-text.js';
-import { counted } from '../../client/cluster/node-state.js';
 import { ToolError } from '../../client/errors.js';
 import { type AskedServer, ROUGH, readRoom } from '../../client/room.js';
 import { openAddon } from '../../native/addon.js';

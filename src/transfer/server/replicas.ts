@@ -3,7 +3,7 @@
  * report success. Sentinel promotes a replica seconds before it tells the old primary.
  */
 
-import { monotonicMs } from '../../base/clock.js';
+import { Deadline } from '../../base/deadline.js';
 import { type Fields, infoRows, parseInfo } from '../../base/info-text.js';
 import { sleep } from '../../base/timers.js';
 import type { AskedServer } from '../../client/room.js';
@@ -50,13 +50,13 @@ async function awaitReplicas(
 ): Promise<boolean> {
   const goal = Number((await readReplication(primary)).master_repl_offset);
   let farthest = probes.length * NO_OFFSET;
-  for (let deadline = monotonicMs() + patienceMs; monotonicMs() < deadline; ) {
+  for (let deadline = new Deadline(patienceMs); !deadline.hasPassed; ) {
     const info = await readReplication(primary);
     if (replicationId === undefined || info.master_replid !== replicationId) return false;
     const offsets = probes.map((probe) => Math.min(probe(info), goal));
     if (offsets.every((offset) => offset === goal)) return true;
     const progress = offsets.reduce((sum, offset) => sum + offset, 0);
-    if (progress > farthest) [farthest, deadline] = [progress, monotonicMs() + patienceMs];
+    if (progress > farthest) [farthest, deadline] = [progress, new Deadline(patienceMs)];
     // Unless WAIT asks them, replicas report only once a second.
     await Promise.all([primary.request(['WAIT', probes.length, POLL_MS]), sleep(POLL_MS)]);
   }

@@ -1,9 +1,9 @@
 /** The only way in which a transfer deletes the target's own keys. It counts them. */
 
-import { monotonicMs } from '../../base/clock.js';
+import { counted } from '../../base/counted.js';
+import { Deadline } from '../../base/deadline.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { sleep } from '../../base/timers.js';
-import { counted } from '../../client/cluster/node-state.js';
 import { RefusalError, ToolError } from '../../client/errors.js';
 import type { Policy } from '../policy.js';
 import type { Safeguard } from '../save/undo-copy.js';
@@ -73,7 +73,7 @@ export class Deletions {
  * the new keys. SYNC would stall it instead, which can start a failover.
  */
 async function waitUntilFreed(shard: Shard, timeoutMs: number): Promise<void> {
-  for (const deadline = monotonicMs() + timeoutMs; monotonicMs() < deadline; await sleep(POLL_MS)) {
+  for (const deadline = new Deadline(timeoutMs); !deadline.hasPassed; await sleep(POLL_MS)) {
     const memory = await shard.info('memory');
     if (!(Number(memory.maxmemory) > 0 && Number(memory.lazyfree_pending_objects) > 0)) return;
   }

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { counted, formatSlots, type Move, type NodeState } from '../../../src/client/cluster/node-state.js';
+import { counted } from '../../../src/base/counted.js';
+import { formatSlots, type Move, type NodeState } from '../../../src/client/cluster/node-state.js';
 import { rebalancePlan, reshardPlan } from '../../../src/client/moves/plan-moves.js';
 import { shares } from '../../../src/client/moves/plan-shares.js';
 import { Random } from '../../simulation/random.js';

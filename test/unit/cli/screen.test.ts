@@ -1,6 +1,6 @@
 /** Output to a terminal and to a file. */
 import { describe, expect, test } from 'vitest';
-import { Report, type Screen } from '../../../src/cli/cluster/screen.js';
+import { Report, type Screen } from '../../../src/cli/report.js';
 
 function screen(columns: number | null, answer: string | null = null) {
   const written: string[] = [];

@@ -4,7 +4,7 @@ import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ReplyReader } from '../../../src/base/reply-reader.js';
 import { expandUrl } from '../../../src/cli/access.js';
-import { Progress } from '../../../src/cli/cluster/screen.js';
+import { Progress } from '../../../src/cli/report.js';
 import { formatReply } from '../../../src/cli/shell/format.js';
 import { FRAMES, type Frame } from '../../../src/cli/shell/frame.js';
 import { loadHistory, saveToHistory } from '../../../src/cli/shell/history.js';

@@ -9,7 +9,7 @@ import { packageRoot } from '../../../base/package-root.js';
 import { formatAddress } from '../../../client/address.js';
 import { ToolError } from '../../../client/errors.js';
 import { semiSpaceFlags } from '../../launch/semi-space-flag.js';
-import type { Report } from '../screen.js';
+import type { Report } from '../../report.js';
 import type { NodeLayout } from './layout.js';
 import { prepareConfig } from './node-config.js';
 

@@ -1,16 +1,17 @@
 /** `kvasir cluster start`: runs the nodes of a local cluster until a signal arrives. */
-import { monotonicMs } from '../../../base/clock.js';
+
+import { counted } from '../../../base/counted.js';
+import { Deadline } from '../../../base/deadline.js';
 import { sleep } from '../../../base/timers.js';
 import { hasModeOn, readDurableNodes } from '../../../client/cluster/durable.js';
 import { totalKeys } from '../../../client/cluster/keys.js';
-import { counted } from '../../../client/cluster/node-state.js';
 import { ClusterView, type Member, openMember } from '../../../client/cluster/view.js';
 import { NodeError, ToolError } from '../../../client/errors.js';
 import { RECOVERING } from '../../../cluster/gossip/failover/recovery.js';
+import type { Report } from '../../report.js';
 import { applyPlan, MIN_PRIMARIES_FOR_FAILOVER } from '../command-create.js';
 import type { Context } from '../context.js';
 import { createPlan } from '../plan-create.js';
-import type { Report } from '../screen.js';
 import { showDurable } from '../show-durable.js';
 import { waitForDurability, waitForService, waitForSync } from '../waiting.js';
 import { type Manifest, parameterValue, type StartOptions, saveManifest } from './layout.js';
@@ -89,14 +90,14 @@ async function resetUnfinished({ members }: ClusterView): Promise<void> {
  * unreachable.
  */
 async function resetMember({ connection }: Member): Promise<void> {
-  const deadline = monotonicMs() + WAIT_MS;
+  const deadline = new Deadline(WAIT_MS);
   for (;;) {
     try {
       await connection.ask(['CLUSTER', 'RESET', 'HARD']);
       return;
     } catch (error) {
       const recovering = error instanceof NodeError && error.detail.endsWith(RECOVERING);
-      if (!recovering || monotonicMs() > deadline) throw error;
+      if (!recovering || deadline.hasPassed) throw error;
     }
     await sleep(RESET_RETRY_MS);
   }

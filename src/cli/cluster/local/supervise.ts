@@ -1,11 +1,11 @@
 /** Runs the nodes of a local cluster or group until a signal arrives. */
 import { NODE_USER } from '../../../acl/acl.js';
 import { monotonicMs } from '../../../base/clock.js';
-import { counted } from '../../../client/cluster/node-state.js';
+import { counted } from '../../../base/counted.js';
 import type { Access } from '../../../client/connection.js';
 import { openAddon } from '../../../native/addon.js';
 import { nodePassword } from '../../../node/shared-users.js';
-import type { Report } from '../screen.js';
+import type { Report } from '../../report.js';
 import {
   type Kind,
   type Manifest,

@@ -1,8 +1,9 @@
 /** `kvasir cluster restart`: restarts one node at a time, each while it is a replica. */
+
+import { counted } from '../../../base/counted.js';
 import type { Address } from '../../../client/address.js';
 import { hasModeOn, mixedModeProblem, readDurableNodes } from '../../../client/cluster/durable.js';
 import { HealthCheck } from '../../../client/cluster/health.js';
-import { counted } from '../../../client/cluster/node-state.js';
 import { peerAddress } from '../../../client/cluster/peer-address.js';
 import { compareSettings } from '../../../client/cluster/settings.js';
 import { ClusterView, type Member } from '../../../client/cluster/view.js';

@@ -2,7 +2,7 @@
  * `kvasir cluster hand-over`: has a replica take a node's slots, so that the node can stop. Unlike `restart`, it does not
  * need a healthy cluster, because the node stops in any case.
  */
-import { monotonicMs } from '../../../base/clock.js';
+import { Deadline } from '../../../base/deadline.js';
 import type { Address } from '../../../client/address.js';
 import { ClusterView, type Member } from '../../../client/cluster/view.js';
 import { NodeError, ToolError } from '../../../client/errors.js';
@@ -23,7 +23,7 @@ const CONNECT_MS = 10_000;
  */
 export async function runHandOver(context: Context, address: Address): Promise<boolean> {
   const { report, waitMs } = context;
-  const deadline = monotonicMs() + waitMs;
+  const deadline = new Deadline(waitMs);
   const watcher = new ClusterWatcher(context, await ClusterView.load(address, context.access));
   const { id, name } = watcher.view.members[0]!;
   try {
@@ -38,7 +38,7 @@ export async function runHandOver(context: Context, address: Address): Promise<b
         if (await waitUntilKnown(context, watcher, id, deadline)) break;
         continue;
       }
-      if (attempts > 0 && monotonicMs() > deadline)
+      if (attempts > 0 && deadline.hasPassed)
         throw new ToolError(`${successor.name} did not take over in ${waitMs / 1000} s. See its log.`);
       if (++attempts > FAILOVER_ATTEMPTS)
         throw new ToolError(
@@ -83,13 +83,13 @@ async function waitUntilKnown(
   { report }: Context,
   watcher: ClusterWatcher,
   id: string,
-  deadline: number,
+  deadline: Deadline,
 ): Promise<boolean> {
   const hasSlotsAgain = (view: ClusterView): boolean =>
     view.members.some((member) => member.id === id) && ownsSlots(view, id);
   const problem = await watcher.until(
     async (view) => (hasSlotsAgain(view) ? null : unawareNode(view, id)),
-    deadline - monotonicMs(),
+    deadline.leftMs,
   );
   if (problem !== null) report.warning(problem);
   return !hasSlotsAgain(watcher.view);
@@ -104,7 +104,7 @@ function unawareNode({ members }: ClusterView, id: string): string | null {
 async function waitForSuccessor(
   watcher: ClusterWatcher,
   id: string,
-  deadline: number,
+  deadline: Deadline,
 ): Promise<Member | null> {
   const { name } = watcher.view.member(id);
   const fail = (problem: string): never => {
@@ -127,9 +127,9 @@ async function waitForSuccessor(
     if (successor !== null) return null;
     return connected ? 'no replica is in sync' : 'no replica is connected';
   };
-  let problem = await watcher.until(look, Math.min(CONNECT_MS, deadline - monotonicMs()));
-  if (problem !== null && connected && monotonicMs() < deadline)
-    problem = await watcher.until(look, deadline - monotonicMs());
+  let problem = await watcher.until(look, Math.min(CONNECT_MS, deadline.leftMs));
+  if (problem !== null && connected && !deadline.hasPassed)
+    problem = await watcher.until(look, deadline.leftMs);
   return problem === null ? successor : fail(problem);
 }
 

@@ -1,9 +1,10 @@
 /** Restarts a primary that has no replica, so that only its files keep its keys. */
-import { monotonicMs } from '../../../base/clock.js';
+
+import { counted } from '../../../base/counted.js';
+import { Deadline } from '../../../base/deadline.js';
 import { ReplyError } from '../../../base/reply-reader.js';
 import { sleep } from '../../../base/timers.js';
 import { totalKeys } from '../../../client/cluster/keys.js';
-import { counted } from '../../../client/cluster/node-state.js';
 import type { Member } from '../../../client/cluster/view.js';
 import type { Argument } from '../../../client/connection.js';
 import { NodeError, ToolError } from '../../../client/errors.js';
@@ -83,8 +84,8 @@ async function pauseWrites({ report }: Context, { name, connection }: Member): P
 /** A save that is already running may lack the last writes, so this goes on until no change is unsaved. */
 async function save({ report, waitMs }: Context, { name, connection }: Member): Promise<void> {
   report.line(`  saving ${name}`);
-  const deadline = monotonicMs() + waitMs;
-  for (let hasAsked = false; monotonicMs() < deadline; await sleep(POLL_MS)) {
+  const deadline = new Deadline(waitMs);
+  for (let hasAsked = false; !deadline.hasPassed; await sleep(POLL_MS)) {
     const info = await readInfo(connection, 'persistence');
     if (info.rdb_changes_since_last_save === '0') return;
     if (info.rdb_bgsave_in_progress === '1') continue;

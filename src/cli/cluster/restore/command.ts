@@ -1,7 +1,7 @@
 /** `kvasir cluster restore`: writes the keys and functions of a backup to whichever primaries own their slots now. */
 
+import { counted } from '../../../base/counted.js';
 import type { Address } from '../../../client/address.js';
-import { counted } from '../../../client/cluster/node-state.js';
 import { ClusterView } from '../../../client/cluster/view.js';
 import { ToolError } from '../../../client/errors.js';
 import { runningMigrations } from '../../../client/moves/atomic.js';

@@ -1,6 +1,6 @@
-/** The tool's output and prompts: progress bars and colours on a terminal, plain lines otherwise. */
-import { withoutControls } from '../../base/printable.js';
-import { readLine } from '../prompt.js';
+/** The tools' output and prompts: progress bars and colours on a terminal, plain lines otherwise. */
+import { withoutControls } from '../base/printable.js';
+import { readLine } from './prompt.js';
 
 export interface Screen {
   out(text: string): void;
