@@ -2,7 +2,7 @@
 
 import type { Policy } from './policy.js';
 import type { Report } from './report.js';
-import { identityOf, replaceEarlierCopies } from './save/earlier-copies.js';
+import { findEarlierCopies, identityOf, markAsSucceeded, removeCopies } from './save/earlier-copies.js';
 import type { Deployment } from './server/deployment.js';
 import type { RunOptions, Transfer } from './transfer.js';
 
@@ -21,14 +21,12 @@ export async function runImport(
   options: Omit<RunOptions, 'advise'>,
 ): Promise<void> {
   const identity = await identityOf(target);
+  const earlier = findEarlierCopies(identity);
   const { isReplicated, copy } = await transfer.run({ ...options, advise });
   if (!isReplicated)
     return report.warning('The import is complete on the primary. Check its replicas before clients switch.');
-  replaceEarlierCopies(
-    identity,
-    { own: policy.undoDir === undefined ? copy?.directory : undefined, sourcePath },
-    report,
-  );
+  removeCopies(earlier, sourcePath, report);
+  if (copy !== null && policy.undoDir === undefined) markAsSucceeded(copy.directory, identity);
   report.ok('The import is complete. Clients can switch to the target now.');
 }
 

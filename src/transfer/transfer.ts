@@ -12,7 +12,7 @@ import { firstFailure, type Replication } from './follow/replication.js';
 import { deletes, type Policy } from './policy.js';
 import { Findings, interleaved, type Report } from './report.js';
 import { type Safeguard, UndoCopy } from './save/undo-copy.js';
-import { type Activity, readActivity } from './server/activity.js';
+import { type Activity, countEvictions, readActivity } from './server/activity.js';
 import type { Deployment } from './server/deployment.js';
 import { EvictionGuard, MemoryError, payloadMemory } from './server/eviction-guard.js';
 import { libraryName } from './server/library.js';
@@ -64,12 +64,17 @@ export class Transfer {
       readonly replicas: Replicas;
       readonly targetWasEmpty: boolean;
       readonly clientLimitAdvice: readonly string[];
+      readonly evictionsAtStart: { readonly source: number; readonly target: number };
     },
   ) {}
 
   /** It writes nothing. @throws ToolError if the transfer cannot succeed */
   static async check(source: Source, target: Deployment, policy: Policy, report: Report): Promise<Transfer> {
     await target.addPrimariesWithoutSlots();
+    const evictionsAtStart = {
+      source: await countEvictions(source.server),
+      target: await countEvictions(target),
+    };
     const replicas = await Replicas.of(target);
     const clientLimitAdvice = await readClientLimitAdvice(target);
     const plan = await preflight(source, target, policy, report).catch((error: unknown) => {
@@ -81,6 +86,7 @@ export class Transfer {
       replicas,
       targetWasEmpty: policy.flush || (await target.keyCounts()).keys === 0,
       clientLimitAdvice,
+      evictionsAtStart,
     });
   }
 
@@ -145,6 +151,11 @@ export class Transfer {
     const before = await readActivity(target);
     await Promise.race([this.#write(writer), failure()]);
     const isVerified = await Promise.race([this.#verify(writer, before), failure()]);
+    const evicted = (await countEvictions(source.server)) - this.facts.evictionsAtStart.source;
+    if (evicted > 0)
+      report.warning(
+        `The source has evicted ${counted(evicted, 'key')} meanwhile. The target lacks those too.`,
+      );
     if (replication !== null) await this.#follow(replication, follows ? stopped : null, interrupted);
 
     await this.#requireNoEvictions();
@@ -172,7 +183,12 @@ export class Transfer {
     // A target with clients is written from files that no flush can reach.
     const saveSource = (directory: string) =>
       policy.expectsClients ? undefined : source.saveIn?.(directory, signal);
-    return UndoCopy.save(target, report, { undoDir: policy.undoDir, signal, saveSource });
+    return UndoCopy.save(target, report, {
+      undoDir: policy.undoDir,
+      signal,
+      evictionsAtStart: this.facts.evictionsAtStart.target,
+      saveSource,
+    });
   }
 
   /** Does what can still fail without the loss of a key, and then the flush. */

@@ -15,6 +15,7 @@ import {
   hasExpired,
   hasRelativeTtls,
   type KeyState,
+  MISSING,
   NO_DEADLINE,
   ONLY_ON_TARGET,
   OTHER_DELIVERY_COUNTS,
@@ -41,8 +42,8 @@ export interface Coverage {
 /** The properties that payloadDigest() leaves out. */
 const NEVER_COMPARED = [
   "streams' counters, delivery times and consumers without pending entries",
-  'the order of members and the spelling of numbers in JSON',
-  'the counts of top-k lists and the centroids of t-digests',
+  "the order of members in JSON, the spelling of its numbers, and a fraction's digits beyond a double's",
+  'the items of top-k lists and the centroids of t-digests',
   'the rules and options of time series, apart from the retention',
   'the links of vector sets',
 ];
@@ -133,8 +134,7 @@ class Verifier {
     } else {
       await this.#compareByScan(source);
     }
-    if (this.job.targetWasEmpty && !(await this.#hasSameCount(source, changes)))
-      await this.#findSurplus(source);
+    if (this.job.targetWasEmpty) await this.#compareKeySets(source, changes);
     if (source.version >= 7 && !(await source.listsLibraries())) return null;
     const libraries = await source.libraries();
     for (const follower of this.#followers) await follower.reach(await sourceOffset(follower.shard));
@@ -165,24 +165,30 @@ class Verifier {
   }
 
   /** A target that has every key of an unchanged source, and as many keys, has no others. Expiry would blur the counts. */
-  async #hasSameCount(source: Deployment, changesBefore: number | undefined): Promise<boolean> {
+  async #compareKeySets(source: Deployment, changesBefore: number | undefined): Promise<void> {
     const { writer, replication, differences } = this.job;
-    const [theirs, ours] = await Promise.all([source.keyCounts(), writer.target.keyCounts()]);
+    const { target } = writer;
+    const [theirs, ours] = await Promise.all([source.keyCounts(), target.keyCounts()]);
     const hasEveryKey =
       differences.count === 0 && writer.unsupported === 0 && replication?.changes === changesBefore;
-    return hasEveryKey && theirs.keys === theirs.permanent && ours.keys === theirs.keys;
+    if (hasEveryKey && theirs.keys === theirs.permanent && ours.keys === theirs.keys) return;
+    // A key that was written behind the cursor has not been compared, and nothing will bring it.
+    if (replication === null && differences.count === 0 && theirs.keys > ours.keys)
+      await this.#findKeysOnlyOn(source, target);
+    await this.#findKeysOnlyOn(target, source);
   }
 
-  /** Reports keys that only the target has. */
-  async #findSurplus(source: Deployment): Promise<void> {
+  async #findKeysOnlyOn(side: Deployment, other: Deployment): Promise<void> {
+    const source = this.job.source.server!;
     const reader = await ValueReader.of(source);
-    for (const shard of this.job.writer.target.shards) {
-      for await (const names of shard.scan()) {
-        if (names.length > 0 && !(await source.hasDatabase(names[0]!.db))) {
-          for (const name of names) await this.#report(name, ONLY_ON_TARGET);
+    for (const shard of side.shards) {
+      for await (const batch of shard.scan()) {
+        const names = batch.filter((name) => !this.job.writer.isSkipped(name));
+        if (names.length > 0 && !(await other.hasDatabase(names[0]!.db))) {
+          for (const name of names) await this.#report(name, side === source ? MISSING : ONLY_ON_TARGET);
           continue;
         }
-        const types = await source.types(names);
+        const types = await other.types(names);
         await this.#confirm(
           source,
           reader,

@@ -84,7 +84,7 @@ async function startTarget(kind: ServerKind | 'Kvasir cluster') {
 }
 
 /** Verifies a finished import of `copied` keys again. Returns the differences. */
-async function verify(from: string, to: string, copied: number) {
+async function verify(from: string, to: string, copied: number, onCompared = () => {}) {
   const lines: string[] = [];
   await Deployment.use(await parseEndpoint('target', to, { timeout: WAIT_MS }), async (target) => {
     const writer = new Writer(target, policyOf({}), { deletions: null, isFollowing: false, report: SILENT });
@@ -97,7 +97,7 @@ async function verify(from: string, to: string, copied: number) {
         replication: null,
         targetWasEmpty: true,
         differences,
-        onCompared() {},
+        onCompared,
       });
     await (from.endsWith('.rdb')
       ? RdbFile.open(from).then((file) => compare(file).finally(() => file.close()))
@@ -221,4 +221,15 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       }) === null;
     expect([-6, -5, 9, 10].map(matches)).toEqual([false, true, true, false]);
   });
+});
+
+test('a key that the source gains behind the cursor is a difference', async () => {
+  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  for (const { client } of [source, target]) await run(client, 'SET old 1');
+  let written: Promise<unknown> | undefined;
+  const lines = await verify(source.address, target.address, 1, () => {
+    written ??= run(source.client, 'SET new 1');
+  });
+  await written;
+  expect(lines).toEqual([expect.stringMatching(/new.* is missing on the target/)]);
 });

@@ -1,7 +1,7 @@
 /** A reply to DUMP takes memory, so a tool must not make a nearly full cache evict keys by reading them back. */
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { run, startServer, startTool } from '../support/moving.js';
+import { run, startRelay, startServer, startTool } from '../support/moving.js';
 import { infoField } from '../support/replication.js';
 import { findValkeyServer } from '../support/valkey.js';
 
@@ -52,3 +52,24 @@ test.skipIf(findValkeyServer() === undefined).each(['server', 'file'])(
     expect(await target.client.send('DBSIZE')).toBe(6000);
   },
 );
+
+test('an import names the evictions of both sides since it connected', async () => {
+  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  const pretendEvictions = (port, count) => {
+    let reads = 0;
+    return startRelay(
+      port,
+      (reply) => (reads > 1 ? reply.replace(/^evicted_keys:0/m, `evicted_keys:${count}`) : reply),
+      (request) => {
+        if (request.includes('\nstats\r')) reads++;
+        return request;
+      },
+    );
+  };
+  const portOf = ({ address }) => Number(address.split(':')[1]);
+  const ends = [await pretendEvictions(portOf(source), 3), await pretendEvictions(portOf(target), 5)];
+  await run(target.client, 'SET own 1');
+  const { output } = await startTool(['import', '--flush', '--scan', ...ends]).ended;
+  expect(output).toContain('The source has evicted 3 keys');
+  expect(output).toContain('The target has evicted 5 keys');
+});

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { undoRestore } from '../support/backup.js';
-import { run, startFollowing, startServer } from '../support/moving.js';
+import { run, startFollowing, startServer, startTool } from '../support/moving.js';
 import { KVASIR, ToolProcess, temporaryDirectory } from '../support/tool-process.js';
 
 test('the undo does not mix a value with the part that an interrupted restore has left', async () => {
@@ -82,4 +82,28 @@ test.each([
   }).finish();
   expect(await run(client, 'GET own')).toEqual([value]);
   expect(/^ {2}kvasir backup restore /m.test(stderr)).toBe(value === 'old');
+});
+
+test('a second import is refused where the first could not turn on import-mode', async () => {
+  const [first, second, target] = await Promise.all([1, 2, 3].map(() => startServer('Kvasir')));
+  await run(first.client, 'SET a 1');
+  await run(target.client, 'ACL SETUSER u on >p ~* &* +@all -config');
+  const url = `redis://u:p@${target.address}`;
+  await startFollowing(first.address, url);
+  const { code, output } = await startTool(['import', '--flush', '--no-follow', second.address, url]).ended;
+  expect([code, output]).toEqual([1, expect.stringContaining('another import is running')]);
+  expect(await target.client.send('GET', 'a')).toBe('1');
+});
+
+test('an import keeps the copy of one that began after it', async () => {
+  const [first, second, target] = await Promise.all([1, 2, 3].map(() => startServer('Kvasir')));
+  await run(first.client, 'SET a 1');
+  await run(target.client, 'ACL SETUSER u on >p ~* &* +@all -client|list -config');
+  const url = `redis://u:p@${target.address}`;
+  const following = await startFollowing(first.address, url);
+  const { output } = await startTool(['import', '--flush', '--no-follow', second.address, url]).ended;
+  following.child.kill('SIGINT');
+  await following.ended;
+  await undoRestore(output.replace(url, target.address));
+  expect(await target.client.send('GET', 'a')).toBe('1');
 });

@@ -1,4 +1,4 @@
-/** Keeps repeated imports from filling TMPDIR: each one that succeeds removes the copies of those that succeeded before it. */
+/** Keeps repeated imports from filling TMPDIR: each one that succeeds removes the copies of those that had succeeded when it began. */
 
 import { lstatSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,27 +18,37 @@ export async function identityOf(target: Deployment): Promise<string> {
   return names.sort().join('');
 }
 
-/**
- * @param own the directory of this import's copy, if that is in TMPDIR
- * @param sourcePath the imported file, which may be the one in an earlier copy
- */
-export function replaceEarlierCopies(
-  identity: string,
-  { own, sourcePath }: { own: string | undefined; sourcePath: string | undefined },
+/** The copies of the imports into this target that have succeeded so far. */
+export function findEarlierCopies(identity: string): string[] {
+  return (ifAccessible(() => readdirSync(tmpdir())) ?? [])
+    .filter((name) => name.startsWith(COPY_PREFIX))
+    .map((name) => join(tmpdir(), name))
+    .filter((directory) =>
+      ifAccessible(() => {
+        const entry = lstatSync(directory);
+        const isOurs = entry.isDirectory() && entry.uid === process.getuid?.();
+        return isOurs && readFileSync(join(directory, MARK), 'utf8') === identity;
+      }),
+    );
+}
+
+/** @param sourcePath the imported file, which may be the one in an earlier copy */
+export function removeCopies(
+  directories: readonly string[],
+  sourcePath: string | undefined,
   report: Report,
 ): void {
   const source = sourcePath && ifAccessible(() => realpathSync(sourcePath));
-  for (const name of ifAccessible(() => readdirSync(tmpdir())) ?? []) {
-    if (!name.startsWith(COPY_PREFIX)) continue;
-    const directory = join(tmpdir(), name);
+  for (const directory of directories) {
     ifAccessible(() => {
-      const entry = lstatSync(directory);
-      if (!entry.isDirectory() || entry.uid !== process.getuid?.()) return;
-      if (readFileSync(join(directory, MARK), 'utf8') !== identity) return;
       if (source?.startsWith(realpathSync(directory) + sep)) return;
       rmSync(directory, { recursive: true });
       report.line(`Removed the undo copy of an earlier import: ${shellWord(directory)}`);
     });
   }
-  if (own !== undefined) ifAccessible(() => writeFileSync(join(own, MARK), identity, { mode: 0o600 }));
+}
+
+/** Lets the next import into this target remove the copy. */
+export function markAsSucceeded(directory: string, identity: string): void {
+  ifAccessible(() => writeFileSync(join(directory, MARK), identity, { mode: 0o600 }));
 }

@@ -35,6 +35,8 @@ export interface SaveOptions {
   /** The directory in which the copy gets one of its own. */
   readonly undoDir?: string | undefined;
   readonly signal: AbortSignal;
+  /** The target's counter when the tool connected. Its requests can make a full cache evict. */
+  readonly evictionsAtStart: number;
   /** Puts the source's file into the copy's directory. Returns its path there, or nothing for a server. */
   readonly saveSource: (directory: string) => Promise<string> | undefined;
 }
@@ -98,7 +100,7 @@ async function writeCopy(
   target: Deployment,
   directory: string,
   report: Report,
-  { signal, saveSource }: SaveOptions,
+  { signal, evictionsAtStart, saveSource }: SaveOptions,
 ): Promise<string> {
   const id = randomBytes(20).toString('hex');
   const now = target.now();
@@ -111,7 +113,7 @@ async function writeCopy(
   await Promise.allSettled(saves);
   const keys = (await Promise.all(saves)).reduce((sum, count) => sum + count);
   const after = await readActivity(target);
-  const [writes, evictions] = [after.writes - before.writes, after.evictions - before.evictions];
+  const [writes, evictions] = [after.writes - before.writes, after.evictions - evictionsAtStart];
   if (evictions > 0)
     report.warning(`The target has evicted ${counted(evictions, 'key')} meanwhile. The copy may lack those.`);
   if (writes > 0)

@@ -14,11 +14,19 @@ export interface Activity {
 
 let commands: CommandTable | undefined;
 
-export async function readActivity(target: { readonly shards: readonly AskedServer[] }): Promise<Activity> {
+interface Servers {
+  readonly shards: readonly AskedServer[];
+}
+
+export async function countEvictions(servers: Servers | null): Promise<number> {
+  const counts = await Promise.all(servers?.shards.map(evictedKeys) ?? []);
+  return counts.reduce((sum, count) => sum + count, 0);
+}
+
+export async function readActivity(target: Servers): Promise<Activity> {
   commands ??= new CommandTable();
-  const activity = { writes: 0, flushes: 0, evictions: 0 };
+  const activity = { writes: 0, flushes: 0, evictions: await countEvictions(target) };
   for (const shard of target.shards) {
-    activity.evictions += await evictedKeys(shard);
     for (const [name, { calls, failed_calls = 0 }] of infoRows(
       parseInfo(String(await shard.request(['INFO', 'commandstats']))),
       'cmdstat_',

@@ -7,6 +7,7 @@ export const NO_DEADLINE = '-1';
 export const ANOTHER_VALUE = 'has another value on the target';
 export const OTHER_DELIVERY_COUNTS = 'has other delivery counts on the target';
 export const ONLY_ON_TARGET = 'exists only on the target';
+export const MISSING = 'is missing on the target';
 
 export interface KeyState {
   /** A DUMP payload; null if the key does not exist. */
@@ -93,8 +94,7 @@ export function compareStates(
   );
   if (expected === '')
     return actual === '' || hasExpired(target.deadline, now + tolerance.lateMs) ? null : ONLY_ON_TARGET;
-  if (actual === '')
-    return hasExpired(source.deadline, now + tolerance.earlyMs) ? null : 'is missing on the target';
+  if (actual === '') return hasExpired(source.deadline, now + tolerance.earlyMs) ? null : MISSING;
   if (expected === undefined || !actual?.startsWith(expected.slice(0, expected.length / 2)))
     return ANOTHER_VALUE;
   if (!sameDeadline) return 'has another deadline on the target';

@@ -30,7 +30,6 @@ export async function announceImport(source: Deployment | null, target: Deployme
  * @throws NodeError
  */
 export async function requireNoOtherImport(shard: Shard): Promise<void> {
-  if ((await shard.setting('import-mode')) !== 'yes') return;
   const other = (await findImporters(shard))[0];
   if (other !== undefined)
     throw new NodeError(
