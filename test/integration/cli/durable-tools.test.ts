@@ -123,7 +123,7 @@ test('readiness needs the mode in force on every node, and both ends to agree th
   expect(awaited({}, { inSync: false })).toBe('R is not in the in-sync set of P');
   expect(awaited({ inSyncReplicas: 0 }, {})).toBe('P has 0 of 1 replicas in sync');
   const voters = (leader: string | null, ...ids: string[]) => ({
-    controller: { voters: ids, leader, generation: 0 },
+    controller: { voters: ids, wantedVoters: 1, leader, generation: 0 },
   });
   expect(awaited(voters('p', 'p'), voters('p', 'p'))).toBeNull();
   expect(awaited(voters('p', 'p'), voters(null, 'p'))).toBe('R does not reach a majority of the voters');
