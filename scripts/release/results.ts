@@ -15,14 +15,18 @@ const MAY_BE_OLDER = [
 const MANUAL_PAGES = ['docs/guides/testing.md', 'docs/reference/benchmarks.md'];
 const NAMED_COMMIT = /Kvasir (?:server v=\S+ sha=)?([0-9a-f]{8})\b/g;
 
-/** The pages that name no commit, or one from before package.json got the previous version. */
+/**
+ * The pages that name no commit, or one from before the work on the previous release began. A page whose code has not changed
+ * can thus serve two releases.
+ */
 export function findOutdatedResults(root: string): string[] {
   const git = (...args: string[]): string[] =>
     execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim().split('\n');
-  const previous = git('log', '--format=%H', '-G^  "version"', '--', 'package.json')[1];
-  if (previous === undefined)
+  // A version is set when its work is done, so the work on the previous one began where the one before was set.
+  const oldest = git('log', '--format=%H', '-G^  "version"', '--', 'package.json')[2];
+  if (oldest === undefined)
     throw new Error('This clone lacks the previous release. Run git fetch --unshallow.');
-  const recent = [previous, ...git('rev-list', `${previous}..HEAD`)];
+  const recent = [oldest, ...git('rev-list', `${oldest}..HEAD`)];
   const results = readdirSync(join(root, 'bench/results'))
     .filter((name) => name.endsWith('.md') && !MAY_BE_OLDER.includes(name))
     .map((name) => `bench/results/${name}`);

@@ -77,7 +77,7 @@ test('a second attempt repeats only the runs that failed', async () => {
   expect(seen).toEqual(['a', 'b', 'c', 'b']);
 });
 
-test('results from before the previous version, or without a commit, are outdated', () => {
+test('results from before the work on the previous release, or without a commit, are outdated', () => {
   const root = newFolder();
   const git = (...args) =>
     execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@example.com', ...args], {
@@ -85,7 +85,7 @@ test('results from before the previous version, or without a commit, are outdate
       encoding: 'utf8',
     });
   git('init', '-q');
-  const [old, previous, current] = ['0.1.0', '0.2.0', '0.3.0'].map((version) => {
+  const [old, previous, , current] = ['0.1.0', '0.2.0', '0.3.0', '0.4.0'].map((version) => {
     writeFileSync(join(root, 'package.json'), JSON.stringify({ version }, null, 2));
     git('add', '.');
     git('commit', '-qm', version);
