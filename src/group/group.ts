@@ -181,19 +181,24 @@ export class Group implements ShardNode {
     this.host.settle();
   }
 
-  /** A node that stops also waits until its relayed clients have their replies. */
+  /** A node that stops also waits until its clients have their replies. */
   readonly departure: Departure = {
     begin: (failover) => {
       this.#ports.isStopping = true;
       this.host.departure.begin(failover);
     },
-    isDone: () => this.host.departure.isDone() && !this.#ports.hasRelays,
-    isNeeded: () => this.host.departure.isNeeded() || this.#ports.hasRelays,
+    isDone: () => this.host.departure.isDone() && !this.#finishClients(),
+    isNeeded: () => this.host.departure.isNeeded() || this.#finishClients(),
     cancel: () => {
       this.#ports.isStopping = false;
       this.host.departure.cancel();
     },
   };
+
+  /** Ends the clients that a stop would cut off. Returns whether one of them, or a relayed one, still has replies to take. */
+  #finishClients(): boolean {
+    return this.#deps.native.reactor.dismissSlowReaders() || this.#ports.hasRelays;
+  }
 
   /** The final save blocks this thread, so clients must not reach the primary through this node meanwhile. */
   beforeFinalSave(): void {
@@ -305,6 +310,7 @@ export class Group implements ShardNode {
   get standby(): Standby | null {
     const { isWitness, name } = this.#settings;
     if (isWitness) return { kind: 'witness', group: name };
+    if (this.plane.member?.node.session.isCopy) return { kind: 'copy' };
     return this.isPrimary ? null : { kind: 'waiting' };
   }
 

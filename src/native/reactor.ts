@@ -51,6 +51,8 @@ export interface ReactorBinding {
   leadPortTo(tls: boolean, patienceMs: number, target?: PrimaryPortTarget): void;
   /** Closes the connections from this IP address that wait in a blocking command. Returns their number. */
   closeBlockedClientsOf(ip: string): number;
+  /** Ends the clients that are behind with reading. Returns whether any dismissed client still has replies to take. */
+  dismissSlowReaders(): boolean;
   /** Closes the waiting connections of both ports, and the relayed ones once they have the primary's last replies. */
   drainPrimaryPortClients(): void;
   /** Closes the relayed and the waiting connections of both ports now. */

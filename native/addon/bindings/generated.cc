@@ -1994,6 +1994,7 @@ constexpr Method<BindingContext> kReactorBinding[] = {
   {"closeListeners", invoke_method<&ReactorBinding::close_listeners>},
   {"leadPortTo", invoke_method<&ReactorBinding::lead_port_to>},
   {"closeBlockedClientsOf", invoke_method<&ReactorBinding::close_blocked_clients_of>},
+  {"dismissSlowReaders", invoke_method<&ReactorBinding::dismiss_slow_readers>},
   {"drainPrimaryPortClients", invoke_method<&ReactorBinding::drain_primary_port_clients>},
   {"dropPrimaryPortClients", invoke_method<&ReactorBinding::drop_primary_port_clients>},
   {"primaryPortClients", invoke_method<&ReactorBinding::primary_port_clients>},

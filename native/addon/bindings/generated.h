@@ -649,6 +649,7 @@ struct ReactorBinding : BindingContext {
   void close_listeners(const ListenerKind& kind);
   void lead_port_to(bool tls, int64_t patience_ms, const std::optional<PrimaryPortTarget>& target);
   Number close_blocked_clients_of(const std::string& ip);
+  bool dismiss_slow_readers();
   void drain_primary_port_clients();
   void drop_primary_port_clients();
   PrimaryPortClients primary_port_clients();

@@ -40,12 +40,14 @@ void ReactorBinding::lead_port_to(bool tls, int64_t patience_ms,
 Number ReactorBinding::close_blocked_clients_of(const std::string& ip) {
   int closed = 0;
   reactor.connections().for_each([&](Connection& c) {
-    if (c.closing || c.blocked != Blocked::kKeys || peer_of(c.socket.fd()).ip != ip) return;
-    reactor.connections().close(c);
+    if (c.closing || c.dismissed || c.blocked != Blocked::kKeys || peer_of(c.socket.fd()).ip != ip) return;
+    reactor.dismissals().dismiss(c);
     closed++;
   });
   return closed;
 }
+
+bool ReactorBinding::dismiss_slow_readers() { return reactor.dismissals().dismiss_slow_readers(); }
 
 void ReactorBinding::drain_primary_port_clients() {
   for (const bool tls : {false, true}) reactor.primary_port(tls).drain_sockets();

@@ -149,7 +149,7 @@ void Waits::reject_for_demotion() {
     } else if (c->blocked == Blocked::kKeys && is_rest_link(core_, *c)) {
       reject(*c, kNotServing);
     } else if (dismiss_from_group(core_, *c)) {
-      core_.hooks->close(*c);
+      dismiss(*c);
     } else {
       c->flags.close_after_reply = true;
       reject(*c,

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,8 @@ class Waits {
   void reject(Client& c, const std::string& error);
   // The server is becoming a replica: rejects the clients whose waits cannot be served on a replica.
   void reject_for_demotion();
+  // Ends a client, waiting or not, after its earlier replies. See net/connections/dismissals.h.
+  std::function<void(Client&)> dismiss = [this](Client& c) { core_.hooks->close(c); };
 
   // Stores the result of a client's task, for the next run_answered(). Ignored if the client has gone.
   void answer(uint64_t client_id, uint64_t task_id, std::string answer);

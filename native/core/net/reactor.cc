@@ -51,6 +51,8 @@ Reactor::Reactor(Engine* engine, Poller* poller) : engine_(engine), poller_(poll
   engine_->sliced.has_dependent_write = [this](const Call& call) {
     return runner_.has_dependent_write(call);
   };
+  engine_->waits.dismiss = [this](Client& c) { dismissals_.dismiss(static_cast<Connection&>(c)); };
+  engine_->held.close_abandoned = [this](Client& c) { dismissals_.close(static_cast<Connection&>(c)); };
   // Allocates the shared arena now. If an eviction message were the first to use it, the allocation would
   // raise used_memory and evict more keys.
   replies_.shared();
@@ -77,6 +79,7 @@ void Reactor::drop_connections() {
   halt();
   drop_primary_port_sockets();
   connections_.for_each([this](Connection& c) { connections_.close(c); });
+  dismissals_.drop();
 }
 
 void Reactor::shutdown() {
@@ -88,6 +91,8 @@ void Reactor::shutdown() {
     if (!c.closing) writer_.flush(c);
     connections_.close(c);
   });
+  dismissals_.run();
+  dismissals_.drop();
   connections_.free_closed();
 }
 
@@ -139,6 +144,8 @@ void Reactor::turn() {
   reader_.compact_parsers();
   io_threads_.resume_reading();
   if (committed) send_replies();
+  if (dismissals_.has_work()) [[unlikely]]
+    dismissals_.run();
   if (primary_port_.has_work() || primary_tls_port_.has_work()) [[unlikely]]
     run_primary_ports(began_us);
   finish_turn();
@@ -344,7 +351,7 @@ void Reactor::wake_for_deadlines() {
        {engine_->loading.due_us(), engine_->saves.due_us(), engine_->exports.due_us(), links_.due_us(),
         migrate_links_.due_us(), engine_->defrag.due_us(), engine_->throttle.due_us(),
         engine_->committer.due_us(), engine_->background.due_us(), primary_port_.due_us(),
-        primary_tls_port_.due_us()}) {
+        primary_tls_port_.due_us(), dismissals_.due_us()}) {
     if (due == 0) continue;
     const int64_t at = static_cast<int64_t>(due / 1000) + 1;
     if (next == 0 || at < next) next = at;

@@ -11,6 +11,7 @@
 
 #include "engine/engine.h"
 #include "net/connections/client_cron.h"
+#include "net/connections/dismissals.h"
 #include "net/connections/ended_drain.h"
 #include "net/connections/listeners.h"
 #include "net/group/primary_port.h"
@@ -65,6 +66,7 @@ class Reactor final : private ConnectionHandler {
   Poller& poller() { return *poller_; }
   Listeners& listeners() { return listeners_; }
   ConnectionTable& connections() { return connections_; }
+  Dismissals& dismissals() { return dismissals_; }
   PrimaryPort& primary_port(bool tls) { return tls ? primary_tls_port_ : primary_port_; }
   ReplyWriter& writer() { return writer_; }
   ReplicaFeed& replica_feed() { return replica_feed_; }
@@ -109,8 +111,9 @@ class Reactor final : private ConnectionHandler {
   SocketEvents events_{poller_};
   IoThreads io_threads_{&engine_->core, &engine_->held, poller_, &events_};
   ConnectionTable connections_{engine_, poller_, &turn_, &events_, &replies_, this};
-  PrimaryPort primary_port_{&engine_->core, poller_, &connections_, ListenerKind::kTcp};
-  PrimaryPort primary_tls_port_{&engine_->core, poller_, &connections_, ListenerKind::kTls};
+  Dismissals dismissals_{&engine_->core, &engine_->held, poller_, &connections_, &io_threads_};
+  PrimaryPort primary_port_{&engine_->core, poller_, &connections_, &dismissals_, ListenerKind::kTcp};
+  PrimaryPort primary_tls_port_{&engine_->core, poller_, &connections_, &dismissals_, ListenerKind::kTls};
   Listeners listeners_{&engine_->core, poller_, &connections_, &primary_port_, &primary_tls_port_};
   OutboundLinks links_{&engine_->core, poller_, &connections_};
   MigrateLinks migrate_links_{poller_};

@@ -25,19 +25,14 @@ bool awaits_sentinel_events(const Client& c) {
 }
 
 void dismiss_clients(Core& core, Waits& waits) {
-  std::vector<Client*> waiting, refused;
+  std::vector<Client*> dismissed, refused;
   for (const auto& [id, c] : core.clients) {
     // A command such as SHUTDOWN or GROUP LEAVE may have caused the demotion, and has yet to be answered.
     if (c->last_command == nullptr || c->blocked == Blocked::kTask || awaits_sentinel_events(*c)) continue;
     if (c->blocked == Blocked::kKeys && is_rest_link(core, *c)) refused.push_back(c);
-    if (!dismiss_from_group(core, *c)) continue;
-    if (c->waiting()) {
-      waiting.push_back(c);
-    } else {
-      c->output_added();
-    }
+    if (dismiss_from_group(core, *c)) dismissed.push_back(c);
   }
-  for (Client* c : waiting) core.hooks->close(*c);
+  for (Client* c : dismissed) waits.dismiss(*c);
   for (Client* c : refused) waits.reject(*c, kNotServing);
 }
 

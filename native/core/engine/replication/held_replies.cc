@@ -40,6 +40,12 @@ size_t HeldReplies::sendable(Client& c) {
   return c.held.parts.empty() ? c.out.bytes() : c.held.parts.front().begin - c.net_out;
 }
 
+size_t HeldReplies::released(const Client& c) const {
+  if (!c.held.parts.empty()) return c.held.parts.front().begin - c.net_out;
+  if (!in_use() || !c.flags.exposes_data) return c.out.bytes();
+  return std::clamp(c.held.examined, c.net_out, output_end(c)) - c.net_out;
+}
+
 void HeldReplies::examine(Client& c) {
   CommitOffsets& commits = core_.commits;
   std::vector<HeldOutput::Part>& parts = c.held.parts;
@@ -124,7 +130,7 @@ void HeldReplies::abandon_if(const char* reason, const Predicate& matches) {
   core_.log(LogLevel::kWarning, "Closing %zu client(s) whose replies are not committed: %s.", to_close.size(),
             reason);
   stats.abandoned += to_close.size();
-  for (Client* c : to_close) core_.hooks->close(*c);
+  for (Client* c : to_close) close_abandoned(*c);
 }
 
 void HeldReplies::abandon_all(const char* reason) {

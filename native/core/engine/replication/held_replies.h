@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "engine/replication/changed_keys.h"
@@ -30,6 +31,8 @@ class HeldReplies {
   [[nodiscard]] bool in_use() const { return core_.commits.enabled || !clients_.empty(); }
   // The number of bytes at the front of c.out that may be sent.
   size_t sendable(Client& c);
+  // The same without judging new output, which counts as held if it exposes data.
+  [[nodiscard]] size_t released(const Client& c) const;
   // Queues the output that the commit offset now covers.
   void release();
   // Closes the clients whose replies will not be committed, so that they see an unknown outcome.
@@ -47,6 +50,8 @@ class HeldReplies {
 
   [[nodiscard]] size_t clients() const { return clients_.size(); }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
+  // Closes an abandoned client. The network layer still delivers its released() output.
+  std::function<void(Client&)> close_abandoned = [this](Client& c) { core_.hooks->close(c); };
   Stats stats;
   ChangedKeys changed_keys;
   // From then on another node may have been elected; 0: never.

@@ -144,6 +144,7 @@ class Connection final : public Client, public Pollable {
   bool writing = false;            // waits for the socket to become writable
   bool flush_queued = false;       // see ReplyWriter::queue_flush()
   bool closing = false;            // see ConnectionTable::close()
+  bool dismissed = false;          // see dismissals.h
   bool has_unparsed = false;       // unparsed input is left for later in this turn
   bool touched = false;            // see ConnectionTable::touch()
   // Set from the time that a request blocks or is postponed until all saved requests have run.

@@ -13,8 +13,6 @@ namespace kvasir {
 
 namespace {
 
-// How long the last replies of this node as a former target may take.
-constexpr uint64_t kFarewellUs = 200'000;
 // How long a relay waits for a former target that sends nothing. Its host may be lost.
 constexpr uint64_t kFormerTargetSilenceUs = 100'000;
 // How often the waiting sockets try a target that has refused them.
@@ -60,10 +58,12 @@ std::string source_address(const PrimaryTarget& target, const std::string& addre
 
 }  // namespace
 
-PrimaryPort::PrimaryPort(Core* core, Poller* poller, ConnectionTable* connections, ListenerKind kind)
+PrimaryPort::PrimaryPort(Core* core, Poller* poller, ConnectionTable* connections, Dismissals* dismissals,
+                         ListenerKind kind)
     : core_(*core),
       poller_(*poller),
       connections_(*connections),
+      dismissals_(*dismissals),
       kind_(kind),
       relays_(poller, [this](Relay& relay) { end_relay(relay); }),
       waiting_(poller, [this](Socket socket) { refuse(std::move(socket), kNoPrimary); }) {
@@ -169,29 +169,20 @@ void PrimaryPort::refuse(Socket socket, const char* error) {
 }
 
 void PrimaryPort::dismiss_connections() {
-  relays_.dismiss(kFormerTargetSilenceUs, patience_us_);
+  dismiss_relays(kFormerTargetSilenceUs);
   connections_.for_each([this](Connection& c) {
-    if (c.closing || !c.from_primary_port || c.over_tls() != (kind_ == ListenerKind::kTls)) return;
-    if (c.handshaking) return connections_.close(c);
-    dismissed_.push_back(c.handle);
-    // A command that has begun, such as GROUP LEAVE, has until the deadline to get its reply.
-    if (&c == core_.executing() || c.blocked == Blocked::kTask || c.blocked == Blocked::kSlices) return;
-    c.flags.close_after_reply = true;
-    c.output_added();
+    if (!c.closing && c.from_primary_port && c.over_tls() == (kind_ == ListenerKind::kTls))
+      dismissals_.dismiss(c);
   });
-  if (farewell_us_ == 0) farewell_us_ = mono_us() + kFarewellUs;
 }
 
-void PrimaryPort::close_dismissed() {
-  farewell_us_ = 0;
-  for (const ConnectionHandle handle : std::exchange(dismissed_, {})) {
-    if (Connection* const c = handle.get()) connections_.close(*c);
-  }
+void PrimaryPort::dismiss_relays(uint64_t silence_us) {
+  relays_.dismiss(silence_us, std::max(patience_us_, Dismissals::kPatienceUs));
 }
 
 // The primary may hold a reply until it has removed a failed replica, which takes up to the node timeout.
 void PrimaryPort::drain_sockets() {
-  relays_.dismiss(patience_us_, patience_us_);
+  dismiss_relays(patience_us_);
   waiting_.expire(UINT64_MAX);
   update_due();
   poller_.wake();
@@ -206,7 +197,6 @@ void PrimaryPort::drop_sockets() {
 void PrimaryPort::run(uint64_t until_us) {
   if (due_us_ != 0) {
     const uint64_t now_us = mono_us();
-    if (farewell_us_ != 0 && farewell_us_ <= now_us) close_dismissed();
     waiting_.expire(now_us);
     if (retry_us_ <= now_us) release_waiting();
   }
@@ -218,8 +208,8 @@ void PrimaryPort::run(uint64_t until_us) {
 void PrimaryPort::update_due() {
   const bool has_waiting = waiting_.size() > 0;
   due_us_ = 0;
-  for (const uint64_t due_us : {farewell_us_, relays_.due_us(), has_waiting ? waiting_.due_us() : 0,
-                                has_waiting && target_ ? retry_us_ : 0}) {
+  for (const uint64_t due_us :
+       {relays_.due_us(), has_waiting ? waiting_.due_us() : 0, has_waiting && target_ ? retry_us_ : 0}) {
     if (due_us != 0 && (due_us_ == 0 || due_us < due_us_)) due_us_ = due_us;
   }
 }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "net/connections/connection_table.h"
+#include "net/connections/dismissals.h"
 #include "net/group/relays.h"
 #include "net/group/waiting_sockets.h"
 
@@ -30,7 +31,8 @@ struct PrimaryTarget {
 class PrimaryPort {
  public:
   // `kind` is kTcp or kTls.
-  PrimaryPort(Core* core, Poller* poller, ConnectionTable* connections, ListenerKind kind);
+  PrimaryPort(Core* core, Poller* poller, ConnectionTable* connections, Dismissals* dismissals,
+              ListenerKind kind);
 
   // A new socket waits up to `patience_ms` for a target. New `addresses` or a new `source` end no connection.
   void lead_to(std::optional<PrimaryTarget> target, int64_t patience_ms);
@@ -61,20 +63,19 @@ class PrimaryPort {
   void end_relay(Relay& relay);
   void refuse(Socket socket, const char* error);
   void dismiss_connections();
-  void close_dismissed();
+  void dismiss_relays(uint64_t silence_us);
   void update_due();
 
   Core& core_;
   Poller& poller_;
   ConnectionTable& connections_;
+  Dismissals& dismissals_;
   const ListenerKind kind_;
   std::optional<PrimaryTarget> target_;
   uint64_t patience_us_ = 0;
   Relays relays_;
   WaitingSockets waiting_;
-  std::vector<ConnectionHandle> dismissed_;
-  uint64_t farewell_us_ = 0;  // when the dismissed connections are closed; 0: there are none
-  uint64_t retry_us_ = 0;     // when the waiting sockets next try the target
+  uint64_t retry_us_ = 0;  // when the waiting sockets next try the target
   uint64_t due_us_ = 0;
   int64_t next_warning_s_ = 0;  // of exhausted source ports
 };

@@ -108,8 +108,7 @@ void limit_unacknowledged(int fd, int64_t ms) {
 }
 
 void reset_if_unsent(int fd) {
-  int unsent = 0;
-  if (ioctl(fd, SIOCOUTQNSD, &unsent) != 0 || unsent == 0) return;
+  if (unsent_bytes(fd) == 0) return;
   const linger at_once{.l_onoff = 1, .l_linger = 0};
   setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
 }
@@ -126,6 +125,11 @@ size_t unread_bytes(int fd) {
   return ioctl(fd, FIONREAD, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
 }
 
+size_t unsent_bytes(int fd) {
+  int bytes = 0;
+  return ioctl(fd, SIOCOUTQNSD, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
+}
+
 size_t unacknowledged_bytes(int fd) {
   int bytes = 0;
   return ioctl(fd, SIOCOUTQ, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
@@ -134,6 +138,15 @@ size_t unacknowledged_bytes(int fd) {
 bool has_hung_up(int fd) {
   pollfd state{.fd = fd, .events = POLLRDHUP, .revents = 0};
   return poll(&state, 1, 0) > 0;
+}
+
+int truncate_iovecs(iovec* iov, int count, size_t bytes) {
+  int kept = 0;
+  for (; kept < count && bytes > 0; kept++) {
+    iov[kept].iov_len = std::min(iov[kept].iov_len, bytes);
+    bytes -= iov[kept].iov_len;
+  }
+  return kept;
 }
 
 void Socket::close() {

@@ -47,10 +47,15 @@ void reset_if_unsent(int fd);
 bool is_path_broken(int fd);
 // What the kernel has received, and the process has not read.
 size_t unread_bytes(int fd);
+// What the process has written, and the kernel has not sent.
+size_t unsent_bytes(int fd);
 // What the process has written, and the peer's host has not acknowledged.
 size_t unacknowledged_bytes(int fd);
 // Whether the peer has closed its connection, or the sending half of it.
 bool has_hung_up(int fd);
+
+// Shortens the ranges to at most `bytes`, and returns their new number.
+int truncate_iovecs(iovec* iov, int count, size_t bytes);
 
 // Owns the descriptor and the transport. On a plain socket, each call adds one branch to the system call.
 class Socket {

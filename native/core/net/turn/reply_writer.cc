@@ -15,16 +15,6 @@ namespace {
 // cannot make a client fall behind.
 constexpr size_t kBacklogPerFlush = size_t{512} << 10;
 
-// Shortens the ranges to at most `bytes`, and returns their new number.
-int truncate_iovecs(iovec* iov, int count, size_t bytes) {
-  int kept = 0;
-  for (; kept < count && bytes > 0; kept++) {
-    iov[kept].iov_len = std::min(iov[kept].iov_len, bytes);
-    bytes -= iov[kept].iov_len;
-  }
-  return kept;
-}
-
 }  // namespace
 
 // Once the write lease (state/cluster/write_lease.h) has expired, a replica may have replaced this node and
@@ -146,7 +136,7 @@ bool ReplyWriter::flush(Connection& c) {
   }
   if (!more && held == 0) {
     if (c.replica == nullptr || c.replica->behind() == 0) c.soft_limit_since_s = 0;
-    if (c.flags.close_after_reply) {
+    if (c.flags.close_after_reply && !c.dismissed) {
       connections_.close(c);
       return false;
     }
