@@ -198,6 +198,11 @@ export class Cluster implements ShardNode {
     return this.#plane.controller !== null;
   }
 
+  /** The directory is marked as a copy of another node's. */
+  get isCopy(): boolean {
+    return this.#plane.controller?.node.session.isCopy === true;
+  }
+
   #nodesFile(): NodesFile {
     const { config, log, native } = this.#deps;
     return new NodesFile(config.directory.path, config.str('cluster-config-file'), {

@@ -27,7 +27,7 @@ export class Announcer {
   update(member: Member): void {
     const { state } = member.node.store;
     const shard = dataShard(state);
-    if (shard === undefined) return;
+    if (shard === undefined || member.node.session.isCopy) return;
     this.instances = watch(member, this.instances);
     const [primary, ...others] = this.instances as [Instance, ...Instance[]];
     const isServed = member.announcedPrimary !== null;

@@ -155,13 +155,16 @@ export class GroupCommands {
   #repliesFor(client: Transport): SentinelReplies | null {
     const { instances, isStalled, plane } = this.host;
     const { member } = plane;
-    if (member === null) return null;
+    // A copy must not lead its clients to the group of its original.
+    if (member === null || member.node.session.isCopy) return null;
     const serving = isStalled || member.isPrimarySilent ? null : member.announcedPrimary;
     return new SentinelReplies(this.config, member, watch(member, instances), serving, client);
   }
 
   get #notAMember(): Reply {
-    return new ErrorReply(`ERR This node is not in the group yet: ${obstacleOf(this.host.plane)}.`);
+    const { plane } = this.host;
+    const when = plane.member === null ? ' yet' : '';
+    return new ErrorReply(`ERR This node is not in the group${when}: ${obstacleOf(plane)}.`);
   }
 
   #nodesAt({ node }: Member, { host, port }: Address): NodeRecord[] {

@@ -180,7 +180,7 @@ export interface PortStats {
   readonly connectionsReceived: number;
 }
 
-/** INFO on `failover-sentinel-port`. A newcomer has no `replies`. */
+/** INFO on `failover-sentinel-port`. A newcomer or a copy has no `replies`. */
 export function sentinelInfo(
   config: Config,
   id: string,

@@ -27,6 +27,8 @@ import type { CommandCall, TsHandler } from './context.js';
 const DISABLED = new ErrorReply('ERR This instance has cluster support disabled');
 const NOT_AN_INTEGER = new ErrorReply('ERR value is not an integer or out of range');
 const BAD_SLOT = new ErrorReply('ERR Invalid or out of range slot');
+/** A copy must not lead its clients to the cluster of its original. */
+const IS_COPY = new ErrorReply("CLUSTERDOWN This node's directory is a copy. See INFO replication.");
 /** Replicas above this version accept CLUSTER SETSLOT from their primary. */
 const SETSLOT_BY_PRIMARY = 0x0702ff;
 const SETSLOT_TIMEOUT = 2000;
@@ -295,10 +297,12 @@ const replicas = handler((cluster, call, args) => {
 });
 
 const slots = handler((cluster, call) =>
-  cluster.replies.slots(call.client, endpointType(call), call.client.resp),
+  cluster.isCopy ? IS_COPY : cluster.replies.slots(call.client, endpointType(call), call.client.resp),
 );
 
-const shards = handler((cluster, call) => cluster.replies.shards(call.client, endpointType(call)));
+const shards = handler((cluster, call) =>
+  cluster.isCopy ? IS_COPY : cluster.replies.shards(call.client, endpointType(call)),
+);
 
 const links = handler((cluster) =>
   cluster.topology.views.links().map(

@@ -32,15 +32,16 @@ export function replicationInfo(
   { config, native }: { config: Config; native: NativeServer },
   { following, history, primarySide, replicaSide, durable }: Parts,
   failoverState: string,
-  standby: { readonly kind: 'waiting' | 'witness' } | null,
+  standby: { readonly kind: 'waiting' | 'copy' | 'witness' } | null,
 ): InfoField[] {
   const state = native.replication.state();
   const replicas = primarySide.replicas;
   const { status } = durable;
-  const isReplica = following || standby?.kind === 'waiting';
+  const isCopy = standby?.kind === 'copy';
+  const isReplica = following || isCopy || standby?.kind === 'waiting';
   const fields: InfoField[] = [
     ['role', standby?.kind === 'witness' ? 'witness' : isReplica ? 'slave' : 'master'],
-    ...(isReplica ? replicaFields(config, native, replicaSide.status) : []),
+    ...(isReplica ? replicaFields(config, native, replicaSide.status, isCopy) : []),
     ['connected_slaves', replicas.length],
   ];
   const lag = config.int('min-replicas-max-lag');
@@ -84,8 +85,14 @@ function describeReplica(r: ReplicaInfo, durable: DurableStatus | null): string[
 }
 
 /** The fields that only a replica has. */
-function replicaFields(config: Config, native: NativeServer, status: ReplicaStatus): InfoField[] {
-  const { primary, phase, cached } = status.state;
+function replicaFields(
+  config: Config,
+  native: NativeServer,
+  status: ReplicaStatus,
+  isCopy: boolean,
+): InfoField[] {
+  const { phase, cached } = status.state;
+  const primary = isCopy ? null : status.state.primary;
   const { buffered } = status;
   const present = native.links.primary();
   const offset = present !== undefined || cached ? status.offset : 1;

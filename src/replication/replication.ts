@@ -28,8 +28,10 @@ import { PrimarySide, replicaName } from './primary-side.js';
 import { ReplicaSide } from './replica-side.js';
 import type { Position, PrimaryNode } from './replica-types.js';
 
-/** A node of a group that follows no primary, and is none itself. */
-export type Standby = { readonly kind: 'waiting' } | { readonly kind: 'witness'; readonly group: string };
+/** A node of a group that follows no primary, and is none itself. A copy does not name its original's primary. */
+export type Standby =
+  | { readonly kind: 'waiting' | 'copy' }
+  | { readonly kind: 'witness'; readonly group: string };
 
 export interface ReplicationDependencies {
   config: Config;
@@ -337,8 +339,8 @@ export class Replication {
 
   /** ROLE */
   role(): Reply {
-    if (this.following) return this.replicaSide.role();
     const standby = this.#deps.group()?.standby;
+    if (this.following && standby?.kind !== 'copy') return this.replicaSide.role();
     if (standby)
       return standby.kind === 'witness' ? ['sentinel', [standby.group]] : ['slave', '', 0, 'none', -1];
     const online = this.primarySide.replicas.filter(({ stage }) => stage === 'online');

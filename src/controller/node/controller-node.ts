@@ -196,6 +196,8 @@ export class ControllerNode implements HostedNode {
   }
 
   rewriteFile(): boolean {
+    // The directory may be a new one.
+    if (this.session.isCopy) this.#twin.markDirectory();
     this.store.invalidate();
     return this.store.saveNow();
   }

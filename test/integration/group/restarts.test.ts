@@ -64,6 +64,26 @@ test('a directory that release 0.9.0 has marked as a copy stays apart, with its 
   expect((await node.info()).db0).toMatch(/^keys=2,/);
 });
 
+test('a copy names no node of the live group to clients, and takes its mark to a new dir', async () => {
+  const nodes = await startGroup(3);
+  const [copy, moved] = (await groupNodes(2)) as [GroupNode, GroupNode];
+  cpSync(nodes[1]!.directory, copy.directory, { recursive: true });
+  await copy.start(groupOptions(nodes, '--enable-protected-configs', 'yes'));
+  await expect.poll(async () => (await copy.info()).group_reason).toContain('is a copy');
+  expect(await copy.send('SENTINEL', 'MASTERS')).toEqual([]);
+  for (const subcommand of ['MASTER', 'REPLICAS', 'SLAVES', 'SENTINELS'])
+    expect(errorOf(await copy.send('SENTINEL', subcommand, 'main'))).toMatch(
+      /not in the group: .* is a copy/,
+    );
+  expect(await copy.send('ROLE')).toEqual(['slave', '', 0, 'none', -1]);
+  expect(await copy.info()).toMatchObject({ master_host: '', master_port: '0' });
+
+  expect(await copy.send('CONFIG', 'SET', 'dir', moved.directory)).toBe('OK');
+  for (const node of [copy, ...nodes]) await node.kill();
+  await moved.start(groupOptions(nodes));
+  await expect.poll(async () => (await moved.info()).group_reason).toContain('is a copy');
+});
+
 test('a rolling restart with an AOF needs no full sync', async () => {
   const nodes = await startGroup(3, ...AOF);
   for (const [i, node] of nodes.entries()) {

@@ -61,8 +61,12 @@ export class TwinCheck {
     if (isStopping) return;
     // A copy may have started while we were down.
     if (isSamePlace(own, this.#home) && !isSamePlace(own, myself.description)) return;
-    this.world.file.markAsCopyOf(this.#membership);
+    this.markDirectory();
     this.#endAsCopy(myself);
+  }
+
+  markDirectory(): void {
+    this.world.file.markAsCopyOf(this.#membership);
   }
 
   #endAsCopy(original: NodeRecord): void {
