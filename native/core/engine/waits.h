@@ -22,6 +22,8 @@ class Waits {
   };
 
   Waits(Core* core, const Parts& parts);
+  Waits(const Waits&) = delete;
+  Waits& operator=(const Waits&) = delete;
 
   // Reruns the commands that are blocked on keys which have become ready. Does nothing during a load or a
   // busy script.
