@@ -65,16 +65,23 @@ export interface Action {
   readonly error: ApiError | undefined;
 }
 
-/** Tracks a request that the user starts. It is never retried. */
+/** Tracks a request that the user starts. It is never retried, and no other starts while it runs. */
 export function useAction(): Action {
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<ApiError>();
+  // `busy` changes only with the next render.
+  const isRunning = useRef(false);
   const run = (task: () => Promise<void>): void => {
+    if (isRunning.current) return;
+    isRunning.current = true;
     setBusy(true);
     setError(undefined);
     task()
       .catch((caught) => setError(toApiError(caught)))
-      .finally(() => setBusy(false));
+      .finally(() => {
+        isRunning.current = false;
+        setBusy(false);
+      });
   };
   return { run, busy, error };
 }

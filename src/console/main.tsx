@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import { call, USER_CHANGED } from './api.js';
 import { Loaded } from './components/feedback.js';
 import { useQuery, useWindowEvent } from './hooks.js';
+import { ignoreRepeatedActivation } from './repeats.js';
 import { Shell } from './shell.js';
 import { SignIn } from './sign-in.js';
 
@@ -21,4 +22,5 @@ function App(): VNode {
   return <Console key={useWindowEvent(USER_CHANGED)} />;
 }
 
+ignoreRepeatedActivation();
 render(<App />, document.getElementById('app')!);

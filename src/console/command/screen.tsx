@@ -120,9 +120,7 @@ export function CommandScreen({ node, db, picker, entries, onChange }: CommandSc
       }
     }
   };
-  const submit = (): void => {
-    if (!busy) run(() => send(linesOf(text)));
-  };
+  const submit = (): void => run(() => send(linesOf(text)));
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key === 'Enter' && !event.shiftKey && !event.isComposing) {
       event.preventDefault();

@@ -2,26 +2,24 @@ import type { ComponentChildren, VNode } from 'preact';
 
 interface ButtonProps {
   /** Without an `onClick`, the button submits its form. */
-  onClick?: () => void;
+  onClick?: (() => void) | undefined;
   primary?: boolean;
   /** For an action that destroys data. */
   danger?: boolean;
   disabled?: boolean;
+  /** Every click of a double click counts. Only for a button that writes nothing. */
+  repeatable?: boolean;
   children: ComponentChildren;
 }
 
-export function Button({ onClick, primary, danger, disabled, children }: ButtonProps): VNode {
-  const click = (event: MouseEvent): void => {
-    // The second half of a double click can land on a confirmation that the first half has opened.
-    if (danger && event.detail > 1) event.preventDefault();
-    else onClick?.();
-  };
+export function Button({ onClick, primary, danger, disabled, repeatable, children }: ButtonProps): VNode {
   return (
     <button
       type={onClick ? 'button' : 'submit'}
       class={`button${primary ? ' primary' : ''}${danger ? ' danger' : ''}`}
       disabled={disabled}
-      onClick={click}
+      data-repeatable={repeatable}
+      onClick={() => onClick?.()}
     >
       {children}
     </button>

@@ -4,11 +4,11 @@ import { useState } from 'preact/hooks';
 import { type Bytes, type CreatableType, MAX_WHOLE_BYTES } from '../../http/api/contract.js';
 import { call } from '../api.js';
 import { encodeUtf8, parseEscapes } from '../bytes.js';
-import { Button, Form, type ReadField, Select } from '../components/controls.js';
-import { ErrorNotice } from '../components/feedback.js';
+import { Form, type ReadField, Select } from '../components/controls.js';
 import { Dialog } from '../components/layout.js';
 import { formatBytes } from '../format.js';
 import { useAction } from '../hooks.js';
+import { DialogFooter } from './dialog-footer.js';
 
 const TYPES: Record<CreatableType, string> = {
   string: 'String',
@@ -71,7 +71,7 @@ interface AddDialogProps {
 
 export function AddDialog({ db, onClose, onSaved }: AddDialogProps): VNode {
   const [type, setType] = useState<CreatableType>('string');
-  const { run, busy, error } = useAction();
+  const action = useAction();
   const save = async (field: ReadField): Promise<void> => {
     const key = parseEscapes(field('key'));
     await call('create', { db, key, type, ...readElement(field) });
@@ -79,7 +79,7 @@ export function AddDialog({ db, onClose, onSaved }: AddDialogProps): VNode {
   };
   return (
     <Dialog small title={`Add a key to database ${db}`} onClose={onClose}>
-      <Form class="stack" onSubmit={(field) => run(() => save(field))}>
+      <Form class="stack" onSubmit={(field) => action.run(() => save(field))}>
         <div class="row">
           <input
             class="grow"
@@ -94,13 +94,7 @@ export function AddDialog({ db, onClose, onSaved }: AddDialogProps): VNode {
           <Select label="Type of the key" options={TYPES} value={type} onChange={setType} />
         </div>
         <ElementInputs type={type} />
-        <ErrorNotice error={error} />
-        <div class="row end">
-          <Button onClick={onClose}>Cancel</Button>
-          <Button primary disabled={busy}>
-            Create key
-          </Button>
-        </div>
+        <DialogFooter action={action} label="Create key" onClose={onClose} />
       </Form>
     </Dialog>
   );
@@ -115,7 +109,7 @@ interface AddElementProps {
 }
 
 export function AddElementDialog({ db, name, type, onClose, onSaved }: AddElementProps): VNode {
-  const { run, busy, error } = useAction();
+  const action = useAction();
   const save = async (field: ReadField): Promise<void> => {
     await call('add', { db, key: name, type, ...readElement(field) });
     onSaved();
@@ -126,15 +120,9 @@ export function AddElementDialog({ db, name, type, onClose, onSaved }: AddElemen
       title={`Add ${ELEMENT_NOUNS[type]}${type === 'list' ? ' at the end' : ''}`}
       onClose={onClose}
     >
-      <Form class="stack" onSubmit={(field) => run(() => save(field))}>
+      <Form class="stack" onSubmit={(field) => action.run(() => save(field))}>
         <ElementInputs type={type} />
-        <ErrorNotice error={error} />
-        <div class="row end">
-          <Button onClick={onClose}>Cancel</Button>
-          <Button primary disabled={busy}>
-            Add
-          </Button>
-        </div>
+        <DialogFooter action={action} label="Add" onClose={onClose} />
       </Form>
     </Dialog>
   );

@@ -91,7 +91,7 @@ function EditForm({ name: chosen, loaded, onClose, onSaved }: EditorProps & { lo
       <div class="row end">
         <span class="muted footnote">Saving replaces the stored value and keeps its TTL.</span>
         <Button onClick={onClose}>Cancel</Button>
-        {error?.status === 409 ? (
+        {error?.status === 409 && !loaded.isPosition ? (
           <Button
             key="compare"
             primary

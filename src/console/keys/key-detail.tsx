@@ -74,7 +74,7 @@ export function KeyDetail({ db, name, onClose, onRenamed, onLoad }: KeyDetailPro
     setDialog(undefined);
     query.refresh();
   };
-  const renderDialog = (open: OpenDialog, page: ValuePage): VNode => {
+  const renderDialog = (open: OpenDialog, { latest }: OpenValue): VNode => {
     const handlers = { onClose: closeDialog, onSaved: closeDialog };
     const props = { db, name, ...handlers };
     switch (open.kind) {
@@ -83,15 +83,17 @@ export function KeyDetail({ db, name, onClose, onRenamed, onLoad }: KeyDetailPro
       case 'rename':
         return <RenameDialog {...props} onSaved={(key) => (key === name ? closeDialog() : onRenamed(key))} />;
       case 'ttl':
-        return <TtlDialog {...props} ttlMs={page.ttlMs} />;
+        return <TtlDialog {...props} ttlMs={latest.ttlMs} />;
       case 'delete':
-        return <DeleteDialog {...props} page={page} />;
+        return <DeleteDialog {...props} />;
       case 'edit':
         return <EditDialog name={{ db, key: name, ...open.target }} {...handlers} />;
       case 'remove':
-        return <RemoveDialog {...props} target={open.target} isLast={page.length === 1} />;
-      case 'field-ttl':
-        return <TtlDialog {...props} field={open.field} ttlMs={open.ttlMs} />;
+        return <RemoveDialog {...props} target={open.target} />;
+      case 'field-ttl': {
+        const row = latest.rows.find(({ label }) => label?.bytes === open.field) ?? open;
+        return <TtlDialog {...props} field={open.field} ttlMs={row.ttlMs ?? null} />;
+      }
     }
   };
   const pager = <Pager trail={trail} next={data?.next} onChange={setTrail} />;
@@ -126,7 +128,7 @@ export function KeyDetail({ db, name, onClose, onRenamed, onLoad }: KeyDetailPro
       </div>
       <Loaded query={query}>{contents}</Loaded>
       {data === undefined && pager}
-      {data && dialog && renderDialog(dialog, data)}
+      {query.data && dialog && renderDialog(dialog, query.data)}
     </section>
   );
 }

@@ -5,12 +5,14 @@ import type { Bytes, ElementName, ValuePage } from '../../http/api/contract.js';
 import { call } from '../api.js';
 import { parseEscapes, printable } from '../bytes.js';
 import { Button, Form, Select } from '../components/controls.js';
-import { ErrorNotice, Notice } from '../components/feedback.js';
+import { Notice } from '../components/feedback.js';
 import { Dialog } from '../components/layout.js';
 import { formatBytes, formatSeconds, formatTtl, formatType, plural } from '../format.js';
 import { useAction } from '../hooks.js';
 import { ELEMENT_NOUNS } from './add-dialog.js';
+import { DialogFooter } from './dialog-footer.js';
 import { ExcerptText, ValueText } from './excerpt.js';
+import { useOpenValue } from './open-value.js';
 
 const UNITS = { 1: 'seconds', 60: 'minutes', 3600: 'hours', 86400: 'days' };
 const MAX_TTL_SECONDS = 2 ** 31 - 1;
@@ -30,44 +32,47 @@ function KeyName({ name }: { name: Bytes }): VNode {
   );
 }
 
-export function DeleteDialog({
-  db,
-  name,
-  page,
-  onClose,
-  onSaved,
-}: KeyDialogProps & { page: ValuePage }): VNode {
-  const { run, busy, error } = useAction();
-  const size = page.type === 'string' ? formatBytes(page.length) : plural(page.length, 'element');
+/** The key as it is now, which the rows behind the dialog may not be. `page` is missing if it cannot be read. */
+function useStoredKey(db: number, key: Bytes): { page: ValuePage | undefined; isLoading: boolean } {
+  const { data, error } = useOpenValue({ db, key, cursor: '' });
+  return { page: error ? undefined : data?.latest, isLoading: !data && !error };
+}
+
+function describeKey({ type, length }: ValuePage): string {
+  return `${formatType(type)}, ${type === 'string' ? formatBytes(length) : plural(length, 'element')}`;
+}
+
+export function DeleteDialog({ db, name, onClose, onSaved }: KeyDialogProps): VNode {
+  const action = useAction();
+  const { page, isLoading } = useStoredKey(db, name);
+  const isGone = page?.type === 'none';
   return (
     <Dialog small title="Delete this key?" onClose={onClose}>
       <KeyName name={name} />
       <p>
-        This deletes the key ({formatType(page.type)}, {size}) from database {db}. It cannot be undone.
+        {isGone
+          ? 'This key no longer exists.'
+          : `This deletes the key${page ? ` (${describeKey(page)})` : ''} from database ${db}. It cannot be undone.`}
       </p>
-      <ErrorNotice error={error} />
-      <div class="row end">
-        <Button onClick={onClose}>Cancel</Button>
-        <Button
-          danger
-          primary
-          disabled={busy}
-          onClick={() => run(() => call('delete', { db, key: name }).then(onSaved))}
-        >
-          Delete key
-        </Button>
-      </div>
+      <DialogFooter
+        action={action}
+        label="Delete key"
+        danger
+        disabled={isLoading || isGone}
+        onConfirm={() => call('delete', { db, key: name }).then(onSaved)}
+        onClose={onClose}
+      />
     </Dialog>
   );
 }
 
 interface RemoveDialogProps extends KeyDialogProps {
   target: Omit<ElementName, 'db' | 'key'>;
-  isLast: boolean;
 }
 
-export function RemoveDialog({ db, name, target, isLast, onClose, onSaved }: RemoveDialogProps): VNode {
-  const { run, busy, error } = useAction();
+export function RemoveDialog({ db, name, target, onClose, onSaved }: RemoveDialogProps): VNode {
+  const action = useAction();
+  const { page, isLoading } = useStoredKey(db, name);
   const noun = ELEMENT_NOUNS[target.type];
   const bytes = target.shown ?? target.element!;
   return (
@@ -75,19 +80,15 @@ export function RemoveDialog({ db, name, target, isLast, onClose, onSaved }: Rem
       <p class="data subject">
         <ValueText bytes={bytes} length={bytes.length} />
       </p>
-      <p>{isLast && 'It is the last one, so the key is deleted too. '}This cannot be undone.</p>
-      <ErrorNotice error={error} />
-      <div class="row end">
-        <Button onClick={onClose}>Cancel</Button>
-        <Button
-          danger
-          primary
-          disabled={busy}
-          onClick={() => run(() => call('remove', { db, key: name, ...target }).then(onSaved))}
-        >
-          Remove {noun}
-        </Button>
-      </div>
+      <p>{page?.length === 1 && 'It is the last one, so the key is deleted too. '}This cannot be undone.</p>
+      <DialogFooter
+        action={action}
+        label={`Remove ${noun}`}
+        danger
+        disabled={isLoading}
+        onConfirm={() => call('remove', { db, key: name, ...target }).then(onSaved)}
+        onClose={onClose}
+      />
     </Dialog>
   );
 }
@@ -98,7 +99,7 @@ export function RenameDialog({
   onClose,
   onSaved,
 }: Omit<KeyDialogProps, 'onSaved'> & { onSaved: (key: Bytes) => void }): VNode {
-  const { run, busy, error } = useAction();
+  const action = useAction();
   const save = async (text: string): Promise<void> => {
     const to = parseEscapes(text);
     await call('rename', { db, key: name, to });
@@ -107,7 +108,7 @@ export function RenameDialog({
   return (
     <Dialog small title="Rename this key" onClose={onClose}>
       <KeyName name={name} />
-      <Form class="stack" onSubmit={(field) => run(() => save(field('to')))}>
+      <Form class="stack" onSubmit={(field) => action.run(() => save(field('to')))}>
         <input
           name="to"
           aria-label="New name"
@@ -117,13 +118,7 @@ export function RenameDialog({
           required
           autofocus
         />
-        <ErrorNotice error={error} />
-        <div class="row end">
-          <Button onClick={onClose}>Cancel</Button>
-          <Button primary disabled={busy}>
-            Rename key
-          </Button>
-        </div>
+        <DialogFooter action={action} label="Rename key" onClose={onClose} />
       </Form>
     </Dialog>
   );
@@ -138,11 +133,11 @@ interface TtlDialogProps extends KeyDialogProps {
 export function TtlDialog({ db, name, field, ttlMs, onClose, onSaved }: TtlDialogProps): VNode {
   const [amount, setAmount] = useState('');
   const [unit, setUnit] = useState('3600');
-  const { run, busy, error } = useAction();
+  const action = useAction();
   const seconds = Math.round(Number(amount) * Number(unit));
   const valid = seconds >= 1 && seconds <= MAX_TTL_SECONDS;
   const save = (change: { seconds: number } | { persist: true }): void =>
-    run(() =>
+    action.run(() =>
       call('expire', { db, key: name, ...(field !== undefined && { field }), ...change }).then(onSaved),
     );
   return (
@@ -174,18 +169,13 @@ export function TtlDialog({ db, name, field, ttlMs, onClose, onSaved }: TtlDialo
           </Notice>
         )}
         {!valid && amount !== '' && <Notice tone="plain">A TTL is between 1 second and 68 years.</Notice>}
-        <ErrorNotice error={error} />
-        <div class="row end">
-          <Button onClick={onClose}>Cancel</Button>
+        <DialogFooter action={action} label="Set TTL" disabled={!valid} onClose={onClose}>
           {ttlMs !== null && (
-            <Button disabled={busy} onClick={() => save({ persist: true })}>
+            <Button disabled={action.busy} onClick={() => save({ persist: true })}>
               Remove TTL
             </Button>
           )}
-          <Button primary disabled={busy || !valid}>
-            Set TTL
-          </Button>
-        </div>
+        </DialogFooter>
       </Form>
     </Dialog>
   );

@@ -10,7 +10,9 @@ const PAUSE_FACTOR = 20;
 
 export interface OpenValue {
   readonly page: ValuePage;
-  /** The stored value differs from `page`. */
+  /** What the last check has read. */
+  readonly latest: ValuePage;
+  /** `latest` differs from `page`. */
   readonly hasChanged: boolean;
   readonly refreshes: number;
   readonly nextCheckMs: number;
@@ -38,6 +40,7 @@ export function useOpenValue(input: InputOf<'value'>): Query<OpenValue> {
       contentOf(shown.page) !== contentOf(page);
     return {
       page: hasChanged ? { ...shown.page, ttlMs: page.ttlMs } : page,
+      latest: page,
       hasChanged,
       refreshes,
       nextCheckMs,

@@ -12,11 +12,11 @@ export function Pager({ trail, next, onChange }: PagerProps): VNode | null {
   if (trail.length === 1 && !next) return null;
   return (
     <div class="row spread">
-      <Button disabled={trail.length === 1} onClick={() => onChange(trail.slice(0, -1))}>
+      <Button repeatable disabled={trail.length === 1} onClick={() => onChange(trail.slice(0, -1))}>
         Previous
       </Button>
       <span class="muted">Page {trail.length}</span>
-      <Button disabled={!next} onClick={() => onChange([...trail, next!])}>
+      <Button repeatable disabled={!next} onClick={() => onChange([...trail, next!])}>
         Next
       </Button>
     </div>

@@ -267,7 +267,7 @@ export interface ElementName {
   readonly type: string;
   /** A field, index or member; null for a whole string or JSON document. */
   readonly element: Bytes | null;
-  /** The excerpt of the element that the user has chosen. An index can come to name another element. */
+  /** The excerpt of the element that the user has chosen. An index alone can be neither read nor removed. */
   readonly shown?: Bytes;
   /** The digest of its row, if that has one. */
   readonly shownDigest?: string | undefined;
@@ -278,6 +278,8 @@ export interface WholeElement {
   readonly bytes: Bytes;
   /** `replace` writes only while the element still has this digest. */
   readonly digest: string;
+  /** It is addressed by an index. Any other value there may be another element, so none can be overwritten. */
+  readonly isPosition: boolean;
 }
 
 /**

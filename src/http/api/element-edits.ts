@@ -11,7 +11,7 @@ import {
 } from './contract.js';
 import { EDITORS, type Editor, type ElementAddress } from './elements.js';
 import type { Endpoint, Input } from './input.js';
-import { digestOf, excerpt, openKey } from './keys.js';
+import { digestOf, openKey } from './keys.js';
 import { KEY_MISSING, writeIfUnchanged } from './writes.js';
 
 const TOO_LARGE = `The console edits values of up to ${MAX_WHOLE_BYTES / 1024} KB. Use a client for this one.`;
@@ -22,8 +22,8 @@ const ELEMENT_MISSING = 'The element no longer exists.';
 interface Target extends ElementAddress {
   readonly type: string;
   readonly editor: Editor;
-  /** Whether these bytes are the element that the user has chosen. */
-  readonly wasShown: (bytes: Bytes) => boolean;
+  /** Of the value that the user has seen. Null if the request does not say. */
+  readonly shownDigest: string | null;
 }
 
 async function openTarget(session: Session, input: Input<ElementName>): Promise<Target> {
@@ -31,11 +31,9 @@ async function openTarget(session: Session, input: Input<ElementName>): Promise<
   const editor = EDITORS.get(type) ?? input.invalid('type', `one of ${[...EDITORS.keys()].join(', ')}`);
   const key = input.requiredBytes('key');
   const element = input.has('element') ? input.bytes('element') : null;
-  const shown = input.has('shown') ? input.bytes('shown') : null;
-  const digest = input.bytes('shownDigest');
-  const wasShown = (bytes: Bytes): boolean =>
-    digest === '' ? shown === null || excerpt(bytes).bytes === shown : digestOf(bytes) === digest;
-  return { node: await openKey(session, key, input.number('db')), key, element, type, editor, wasShown };
+  const shownDigest =
+    input.bytes('shownDigest') || (input.has('shown') ? digestOf(input.bytes('shown')) : null);
+  return { node: await openKey(session, key, input.number('db')), key, element, type, editor, shownDigest };
 }
 
 async function requireType(node: Connection, key: Bytes, expected: string): Promise<void> {
@@ -44,13 +42,19 @@ async function requireType(node: Connection, key: Bytes, expected: string): Prom
   if (type !== expected) throw new HttpError(409, `The key now has the type ${type}.`);
 }
 
-/** @throws HttpError unless the element exists and is the one that was shown. */
-async function readShown(target: Target): Promise<Bytes> {
+/**
+ * Every read and write of an existing element goes through this. An index counts only with the value that was shown there.
+ * @throws HttpError unless the element exists and is the one that was shown.
+ */
+async function readShown(target: Target): Promise<{ bytes: Bytes; isPosition: boolean }> {
   await requireType(target.node, target.key, target.type);
-  const bytes = await target.editor.read(target);
-  if (bytes === null) throw new HttpError(409, ELEMENT_MISSING);
-  if (!target.wasShown(String(bytes))) throw new HttpError(409, SHIFTED);
-  return String(bytes);
+  const reply = await target.editor.read(target);
+  if (reply === null) throw new HttpError(409, ELEMENT_MISSING);
+  const bytes = String(reply);
+  const isPosition = (await target.editor.isPosition?.(target)) ?? false;
+  if (target.shownDigest === null ? isPosition : target.shownDigest !== digestOf(bytes))
+    throw new HttpError(409, isPosition ? SHIFTED : CHANGED);
+  return { bytes, isPosition };
 }
 
 function requireEditable(bytes: Bytes): Bytes {
@@ -61,8 +65,8 @@ function requireEditable(bytes: Bytes): Bytes {
 export const readElement: Endpoint<'element'> = async (session, input) => {
   const target = await openTarget(session, input);
   await target.node.request(['CLIENT', 'NO-TOUCH', 'ON']);
-  const bytes = requireEditable(await readShown(target));
-  return { bytes, digest: digestOf(bytes) };
+  const { bytes, isPosition } = await readShown(target);
+  return { bytes: requireEditable(bytes), digest: digestOf(bytes), isPosition };
 };
 
 export const replaceElement: Endpoint<'replace'> = async (session, input) => {
@@ -70,7 +74,9 @@ export const replaceElement: Endpoint<'replace'> = async (session, input) => {
   const value = requireEditable(input.base64('value'));
   const target = await openTarget(session, input);
   return writeIfUnchanged(target.node, target.key, async () => {
-    const current = requireEditable(await readShown(target));
+    const current = requireEditable(
+      (await readShown({ ...target, shownDigest: target.shownDigest ?? digest })).bytes,
+    );
     if (digestOf(current) !== digest) throw new HttpError(409, CHANGED);
     return current === value ? [] : target.editor.replace(target, value);
   });

@@ -5,7 +5,7 @@ import type { Argument, Connection, Value } from '../../client/connection.js';
 import { HttpError } from '../errors.js';
 import { countOf, listOf } from '../replies.js';
 import { type Bytes, MAX_WHOLE_BYTES } from './contract.js';
-import { jsonPath, jsonText } from './json-values.js';
+import { isJsonArray, jsonPath, jsonText } from './json-values.js';
 
 export interface ElementAddress {
   readonly node: Connection;
@@ -19,6 +19,8 @@ export interface Editor {
   read(address: ElementAddress): Promise<Value>;
   /** The commands of the transaction. Called while the key is watched. */
   replace(address: ElementAddress, value: Bytes): Promise<Argument[][]>;
+  /** Whether `element` is an index, which names another element after an insertion or a removal. */
+  readonly isPosition?: (address: ElementAddress) => Promise<boolean>;
   /** As replace(). */
   readonly remove?: (address: ElementAddress) => Argument[][];
 }
@@ -55,6 +57,7 @@ const hash: Editor = {
 };
 
 const list: Editor = {
+  isPosition: async () => true,
   read: ({ node, key, element }) => node.ask(['LINDEX', key, required(element)]),
   replace: async ({ key, element }, value) => [['LSET', key, required(element), value]],
   // LREM finds an element by its value, which other elements may share.
@@ -90,6 +93,7 @@ const sortedSet: Editor = {
 };
 
 const json: Editor = {
+  isPosition: async ({ node, key, element }) => element !== null && isJsonArray(node, key),
   read: async ({ node, key, element }) => jsonText(node, key, await jsonPath(node, key, element)),
   async replace({ node, key, element }, value) {
     const path = await jsonPath(node, key, element);

@@ -7,6 +7,9 @@ import { positionRow } from './keys.js';
 const kindOf = async (node: Connection, key: Bytes): Promise<string> =>
   String(await node.ask(['JSON.TYPE', key]));
 
+export const isJsonArray = async (node: Connection, key: Bytes): Promise<boolean> =>
+  (await kindOf(node, key)) === 'array';
+
 /** Escapes only quotes and backslashes, as both dialects can. */
 function pathOf(step: string | number | null): string {
   if (step === null) return '$';

@@ -98,6 +98,71 @@ describe.skipIf(!hasBrowser)('console', () => {
     await see('has changed or moved');
   });
 
+  test.each([
+    ['list', 'RPUSH k job-A job-B', 'LPUSH k new', 'LRANGE k 0 -1'],
+    ['json', 'JSON.SET k $ ["job-A","job-B"]', 'JSON.ARRINSERT k $ 0 0', 'JSON.GET k'],
+  ])(
+    'an element of a %s that moves during its edit cannot be overwritten',
+    async (type, fill, shift, read) => {
+      const { page, click, see, run, inRow } = await start('Keys', fill);
+      await click(`${type} k`);
+      if (type === 'json') await click('Members');
+      await inRow('job-B', 'Edit');
+      await page.getByLabel('New value').fill('"fixed"');
+      await run(shift);
+      const stored = await run(read);
+      await click('Save');
+      await see('has changed or moved');
+      expect(await page.getByRole('button', { name: /Show what is stored|Overwrite/ }).count()).toBe(0);
+      expect([await page.getByLabel('New value').inputValue(), await run(read)]).toEqual(['"fixed"', stored]);
+    },
+  );
+
+  test('a double click or a held Enter does not run the lines after a failed one', async () => {
+    const { page, click, see, run, input } = await start('Run');
+    const { mouse, keyboard } = page;
+    const button = page.getByRole('button', { name: 'Run', exact: true });
+    const secondClick = async () => {
+      await button.hover();
+      await mouse.down({ clickCount: 2 });
+      await mouse.up({ clickCount: 2 });
+    };
+    const holdOn = (target: typeof input) => () => target.focus().then(() => keyboard.down('Enter'));
+    const gestures = [
+      [() => click('Run'), secondClick],
+      [holdOn(input), holdOn(input)],
+      [holdOn(button), holdOn(button)],
+    ];
+    for (const [i, [begin, repeat]] of gestures.entries()) {
+      await input.fill('SELECT 3\nINCRBY balance 500');
+      await begin!();
+      await expect.poll(() => input.inputValue()).toBe('INCRBY balance 500');
+      await button.waitFor();
+      await repeat!();
+      await keyboard.up('Enter');
+      await input.fill(`ECHO end-${i}`);
+      await click('Run');
+      await see(new RegExp(`^end-${i}$`));
+      expect(await run('GET balance')).toBeNull();
+    }
+  });
+
+  test('a confirmation describes the key as it is now', async () => {
+    const { page, click, see, run, inRow } = await start('Keys', 'HSET h a 1');
+    await click('hash h');
+    await see('Add field');
+    await run('HSET h b 2 c 3');
+    await click('Delete');
+    await see('(hash, 3 elements)');
+    await run('HDEL h c');
+    await see('(hash, 2 elements)');
+    await click('Cancel');
+    await page.getByRole('row', { name: 'b 2' }).waitFor();
+    await run('HDEL h a');
+    await inRow('b 2', 'Remove');
+    await see('It is the last one');
+  });
+
   test('a double click confirms one command, and not the next one too', async () => {
     const { page, click, run, input } = await start('Run', 'MSET a 1 b 2');
     await input.fill('DEL a\nDEL b\nINCR c');

@@ -17,7 +17,9 @@ function actions(api, options = {}) {
   /** Loads an element as the editor does, and returns the function that saves it. */
   const open = async (type: string, key: string, element: string | null = null, db = 0) => {
     const name = { db, key, type, element };
-    const { digest } = await api('element', name, options);
+    const rows = type === 'list' || type === JSON_TYPE ? (await api('value', { db, key }, options)).rows : [];
+    const shown = rows.find(({ label }) => label.bytes === element)?.values[0].bytes;
+    const { digest } = await api('element', { ...name, shown }, options);
     return (value: string) => api('replace', { ...name, digest, value: btoa(value) }, options);
   };
   const edit = async (type: string, key: string, element: string | null, value: string) =>
@@ -202,12 +204,29 @@ describe('edits', () => {
     await expect(save('mine')).rejects.toThrow(/^409 The key now has the type list/);
     const saveFirst = await open('list', 'key', '0');
     await call('LPOP', 'key');
-    await expect(saveFirst('mine')).rejects.toThrow(/^409 The value has changed/);
+    await expect(saveFirst('mine')).rejects.toThrow(/^409 This element has changed or moved/);
     await call('SADD', 'set', 'a', 'b');
     await expect(edit('set', 'set', 'a', 'b')).rejects.toThrow('already has this member');
     await edit('set', 'set', 'a', 'a');
     expect(await call('SCARD', 'set')).toBe(2);
     expect(await call('INFO', 'clients')).toContain('watching_clients:0');
+  });
+
+  test('never reach an element by its index alone', async () => {
+    const { call, api } = await start();
+    const excerpt = 'x'.repeat(16 * 1024);
+    await call('RPUSH', 'l', 'a', `${excerpt}y`);
+    await call('JSON.SET', 'j', '$', '[1]');
+    const list = { db: 0, key: 'l', type: 'list', element: '0' };
+    for (const [endpoint, name] of [
+      ['element', list],
+      ['remove', list],
+      ['remove', { ...list, element: '1', shown: excerpt }],
+      ['element', { ...list, key: 'j', type: JSON_TYPE }],
+    ])
+      await expect(api(endpoint, name)).rejects.toThrow(/^409 This element has changed or moved/);
+    await expect(api('replace', { ...list, value: '' })).rejects.toThrow(/^400 digest/);
+    expect(await call('LLEN', 'l')).toBe(2);
   });
 
   test('at the same time: one wins on the same element, and all on different ones', async () => {
@@ -236,7 +255,9 @@ describe('edits', () => {
     const { digest } = await api('element', name);
     await call('APPEND', Buffer.from([0xff]), 'x');
     await expect(api('element', name)).rejects.toThrow(/^413/);
-    await expect(api('replace', { ...name, digest, value: '' })).rejects.toThrow(/^413/);
+    await expect(api('replace', { ...name, digest, value: '' })).rejects.toThrow(
+      /^409 The value has changed/,
+    );
   });
 
   test('a TTL is set and removed, a key is deleted, and bad input changes nothing', async () => {
