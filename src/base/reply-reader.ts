@@ -35,6 +35,8 @@ export interface ReplyDecoder<T> {
   bulk?(source: Buffer, start: number, end: number): T;
   /** The items of a map are its keys and values in turn. */
   aggregate(type: string, items: T[]): T;
+  /** The text of a decoded string, if String() does not give it. */
+  readonly textOf?: (reply: T) => string;
 }
 
 /** Decodes RESP2, with bulk strings as buffers. */

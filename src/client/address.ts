@@ -1,6 +1,12 @@
 /** Node addresses: `host:port` as operators write it and as CLUSTER NODES prints it. */
 import { isIP } from 'node:net';
 
+/** A node of a cluster or group by its ID, or a server of a replication history by its `master_replid`. */
+export interface NodeIdentity {
+  readonly kind: 'cluster' | 'group' | 'replication';
+  readonly id: string;
+}
+
 export interface Address {
   readonly host: string;
   readonly port: number;
@@ -10,6 +16,8 @@ export interface Address {
   readonly hostname?: string;
   /** The IP address to connect from. */
   readonly localAddress?: string;
+  /** For an address that a node has announced: who must answer there. Connection.open() checks it. */
+  readonly expected?: NodeIdentity;
 }
 
 const HIGHEST_PORT = 65_535;

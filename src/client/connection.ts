@@ -5,6 +5,7 @@ import { type ReplyDecoder, ReplyError, ReplyReader } from '../base/reply-reader
 import { type Argument, encodeRequest, encodeRequests } from '../base/request.js';
 import { type Address, formatAddress } from './address.js';
 import { ConnectionLostError, NodeError, RefusalError } from './errors.js';
+import { requireIdentity } from './identity.js';
 
 /** Credentials and transport settings. */
 export interface Access {
@@ -103,7 +104,7 @@ export class Connection<T = Value> {
       socket.on(event, () => this.#fail('the node closed the connection', ConnectionLostError));
   }
 
-  /** Connects and authenticates. @throws NodeError */
+  /** Connects, authenticates, and checks `address.expected`. @throws NodeError */
   static open(address: Address, access: Access): Promise<Connection> {
     return Connection.openWith(address, access, TEXT_REPLIES);
   }
@@ -116,9 +117,9 @@ export class Connection<T = Value> {
   ): Promise<Connection<T>> {
     const connection = new Connection(await dial(address, access), address, access, decoder);
     const { user, password } = access;
-    if (password === null) return connection;
     try {
-      await connection.ask(['AUTH', ...(user === null ? [] : [user]), password]);
+      if (password !== null) await connection.ask(['AUTH', ...(user === null ? [] : [user]), password]);
+      if (address.expected !== undefined) await requireIdentity(connection, address.expected, decoder.textOf);
     } catch (error) {
       connection.close();
       throw error;

@@ -15,6 +15,13 @@ export class NodeError extends ToolError {
 /** The connection was closed or reset, as opposed to a timeout or an invalid reply. */
 export class ConnectionLostError extends NodeError {}
 
+/** An announced address leads to another server than the announced one. */
+export class WrongNodeError extends NodeError {
+  constructor(node: string, id?: string) {
+    super(node, `another node answers there${id === undefined ? '' : `: ${id.slice(0, 8)}`}`);
+  }
+}
+
 /** A node's error reply. `code` is the first word of that reply, such as OOM. */
 export class RefusalError extends NodeError {
   constructor(

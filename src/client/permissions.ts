@@ -1,6 +1,6 @@
 /** Tells a server's refusal of a command, by an ACL or by rename-command, from its answer. */
 import { ReplyError } from '../base/reply-reader.js';
-import type { Argument } from './connection.js';
+import type { Argument } from '../base/request.js';
 
 /** For such a refusal, a text like "CONFIG GET, which needs the permission +config|get". */
 export function describeRefusal(args: readonly Argument[], reply: unknown): string | null {

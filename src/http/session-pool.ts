@@ -13,6 +13,8 @@ const MAX_REPLY_MB = 32;
 export class SessionConnection extends Connection {
   /** Since the login of the current session. */
   bytesRead = 0;
+  /** The node that has shown its ID on this connection. */
+  nodeId: string | undefined;
 
   constructor(socket: Socket, address: Address) {
     super(socket, address, ACCESS, EXACT_REPLIES);

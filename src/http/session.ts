@@ -6,6 +6,7 @@ import { ReplyError } from '../base/reply-reader.js';
 import { addressOf, type GroupState, parseGroup } from '../client/cluster/group.js';
 import { type NodeLine, parseNodes } from '../client/cluster/nodes-text.js';
 import type { Connection, Value } from '../client/connection.js';
+import { requireIdentity } from '../client/identity.js';
 import type { CommandTable } from '../commands/registry.js';
 import { CLIENT_NAME } from './api/contract.js';
 import type { Backend } from './backend.js';
@@ -155,6 +156,9 @@ export class Session {
     try {
       const { connection } = await logIn(this.pool, address, this.credentials);
       this.#acquired.push(connection);
+      if (connection.nodeId !== id)
+        await requireIdentity(connection, { kind: this.clustered ? 'cluster' : 'group', id });
+      connection.nodeId = id;
       return connection;
     } catch (error) {
       // A 401 would sign the user out, although this server has accepted the credentials.

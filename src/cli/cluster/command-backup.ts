@@ -32,7 +32,7 @@ export function runBackup(context: Context, seed: Address, given: string): Promi
       const { name, address, id } = primary;
       const file = `valkey-node-${address.host}-${address.port}-${id}.rdb`.replaceAll('/', '_');
       report.step(`Saving ${name} to ${file}`);
-      const open = () => reopen(primary, (at) => Connection.open(at, access), String);
+      const open = () => reopen(primary, (at) => Connection.open(at, access));
       return [join(directory, file), downloadRdb(open)];
     });
     const kept = foreignIndex(view, join(directory, INDEX));

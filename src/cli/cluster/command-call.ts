@@ -5,7 +5,7 @@ import type { NodeState } from '../../client/cluster/node-state.js';
 import { ClusterView, type Member, reopen } from '../../client/cluster/view.js';
 import { Connection } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
-import { FRAMES, textOf } from '../shell/frame.js';
+import { FRAMES } from '../shell/frame.js';
 import { callNodes, reportEach } from './call-nodes.js';
 import type { Context } from './context.js';
 
@@ -24,7 +24,7 @@ export function runCall(
     !(replica ? options.onlyPrimaries : options.onlyReplicas);
   context.report.step(`Calling ${words.join(' ')}`);
   const open = (address: Address) => Connection.openWith(address, context.access, FRAMES);
-  const targetOf = (member: Member) => ({ name: member.name, open: () => reopen(member, open, textOf) });
+  const targetOf = (member: Member) => ({ name: member.name, open: () => reopen(member, open) });
   return onEachNode(context, seed, selected, (members) =>
     callNodes(context.report, members.map(targetOf), words, 0),
   );

@@ -67,9 +67,7 @@ async function contact(node: GroupNode, { access }: Endpoint): Promise<Contact> 
   let connection: Connection | undefined;
   try {
     connection = await Connection.open(addressOf(node, Boolean(access.tls)), access);
-    const info = await readInfo(connection, 'group', 'replication');
-    if (info.group_node_id === node.id) return { connection, offset: Number(info.master_repl_offset) };
-    throw new NodeError(connection.name, 'another node answers there');
+    return { connection, offset: Number((await readInfo(connection, 'replication')).master_repl_offset) };
   } catch (error) {
     connection?.close();
     if (!(error instanceof NodeError)) throw error;

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { monotonicMs } from '../../base/clock.js';
 import { counted } from '../../base/counted.js';
+import { parseInfo } from '../../base/info-text.js';
 import { printable, startOf } from '../../base/printable.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { type Address, parseAddress } from '../../client/address.js';
@@ -166,12 +167,18 @@ function groupBySlot(keys: readonly string[]): string[][] {
   return [...slots.values()];
 }
 
-/** The address to which a replica redirects, or null if it does not. */
+/** The address to which a replica redirects. Null if it does not, or if nothing could show that its primary answers there. */
 async function findPrimary(replica: Connection): Promise<Address | null> {
   await replica.request(['CLIENT', 'CAPA', 'redirect']);
   const reply = await replica.request(['SCAN', 0, 'COUNT', 1]);
   const endpoint = reply instanceof ReplyError ? /^REDIRECT (\S+)$/.exec(reply.message)?.[1] : undefined;
-  return endpoint === undefined ? null : parseAddress(endpoint);
+  const address = endpoint === undefined ? null : parseAddress(endpoint);
+  if (address === null) return null;
+  const info = parseInfo(String(await replica.request(['INFO'])));
+  if (info.group_primary) return { ...address, expected: { kind: 'group', id: info.group_primary } };
+  // Until it has synchronized, a replica has a replication ID of its own.
+  if (info.master_link_status !== 'up') return null;
+  return { ...address, expected: { kind: 'replication', id: info.master_replid ?? '' } };
 }
 
 /** Returns false if the user declines. @throws ToolError */

@@ -18,6 +18,7 @@ export type Frame = Scalar | Aggregate | ReplyError | null;
 
 export const FRAMES: ReplyDecoder<Frame> = {
   resp3: true,
+  textOf,
   scalar(type, bytes) {
     if (bytes === null) return null;
     if (type === '-' || type === '!') return new ReplyError(bytes.toString('latin1'));

@@ -73,8 +73,8 @@ export function parseGroup(info: Fields): GroupState | null {
   };
 }
 
-export function addressOf({ host, port, tlsPort }: GroupNode, overTls: boolean): Address {
-  return { host, port: overTls ? tlsPort : port };
+export function addressOf({ id, host, port, tlsPort }: GroupNode, overTls: boolean): Address {
+  return { host, port: overTls ? tlsPort : port, expected: { kind: 'group', id } };
 }
 
 /** What keeps the group from surviving the loss of a node as well as it could. */

@@ -5,7 +5,7 @@
 import { parseInfo } from '../../base/info-text.js';
 import { type Address, formatAddress, parseAddress } from '../address.js';
 import type { Access, Connection, Requester } from '../connection.js';
-import { NodeError, ToolError } from '../errors.js';
+import { NodeError, ToolError, WrongNodeError } from '../errors.js';
 import { ReconnectingConnection } from '../reconnecting.js';
 import { type NodeState, shortId, slotSet, stateOf } from './node-state.js';
 import { healthOf, isReplica, type NodeLine, parseNodes } from './nodes-text.js';
@@ -263,27 +263,18 @@ export function clientAddress(member: Member): Address | null {
 /**
  * Opens another connection to a member, and checks its ID. The operator may have given a load balancer, which picks a
  * node for each connection.
- * @param textOf the text of a reply on the new connection
  * @throws NodeError
  */
-export async function reopen<T>(
+export function reopen<T>(
   member: Member,
   open: (address: Address) => Promise<Connection<T>>,
-  textOf: (reply: T) => string,
 ): Promise<Connection<T>> {
-  for (const address of [member.address, clientAddress(member)]) {
-    if (address === null) continue;
-    const connection = await open(address);
-    let isMember = false;
-    try {
-      const lines = parseNodes(textOf(await connection.ask(['CLUSTER', 'NODES'])));
-      isMember = lines.some(({ id, flags }) => id === member.id && flags.has('myself'));
-      if (isMember) return connection;
-    } finally {
-      if (!isMember) connection.close();
-    }
-  }
-  throw new NodeError(member.name, 'another node answers there now');
+  const expected = { kind: 'cluster', id: member.id } as const;
+  return open({ ...member.address, expected }).catch((error: unknown) => {
+    const announced = clientAddress(member);
+    if (!(error instanceof WrongNodeError) || announced === null) throw error;
+    return open({ ...announced, expected });
+  });
 }
 
 /**

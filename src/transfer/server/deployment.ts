@@ -92,7 +92,8 @@ export class Deployment {
 
   /**
    * The slot map comes from one node. If that has missed a migration, the former owner has no key for a copy to
-   * fail on, and the new one is not read at all. @throws NodeError
+   * fail on, and the new one is not read at all. The map has node IDs, so this also refuses a server of another
+   * cluster at an announced address. @throws NodeError
    */
   async requireAgreement(): Promise<void> {
     for (const shard of new Set(this.#owners)) {
@@ -144,12 +145,14 @@ export class Deployment {
       if (flags.has('handshake') || this.shards.some(({ name }) => name === formatAddress(address))) continue;
       let shard: Shard | undefined;
       try {
-        shard = await Shard.open(address, this.endpoint.access);
-        const isListedNode = text(await shard.ask(['CLUSTER', 'MYID'])) === line.id;
+        shard = await Shard.open(
+          { ...address, expected: { kind: 'cluster', id: line.id } },
+          this.endpoint.access,
+        );
         const { role, min_slaves_good_slaves = Infinity } = await shard.info('replication');
         const hasReplicas =
           Number(min_slaves_good_slaves) >= Number((await shard.setting('min-replicas-to-write')) ?? 1);
-        if (isListedNode && role === 'master' && hasReplicas) this.shards.push(shard);
+        if (role === 'master' && hasReplicas) this.shards.push(shard);
         else shard.connection.close();
       } catch (error) {
         shard?.connection.close();

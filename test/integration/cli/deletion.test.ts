@@ -60,6 +60,9 @@ describe.each([
       await replica.client.send('FLUSHALL');
       await replica.client.send('REPLICAOF', '127.0.0.1', primary.port);
       expect(await remove(replica.port, '--yes').finish()).toMatchObject(failure(/is a replica.*Nothing/s));
+      expect(await remove(replica.port, '--yes', '-c').finish()).toMatchObject(failure(/Name its primary/));
+      await primary.client.send('CONFIG', 'SET', 'repl-diskless-sync-delay', 0);
+      await expect.poll(() => replica.client.send('INFO').then(String)).toContain('master_link_status:up');
       expect(await remove(replica.port, '--yes', '-c').finish()).toMatchObject({
         code: 0,
         stdout: expect.stringMatching(`^Deleted 1500 keys .*:${primary.port}:`),

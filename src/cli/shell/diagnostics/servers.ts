@@ -20,7 +20,7 @@ export class Server {
     private readonly address: Address | null,
     private readonly access: Access,
     private readonly database: number,
-    nodeId = '',
+    readonly nodeId = '',
   ) {
     this.name = address === null ? nodeId : formatAddress(address);
   }
@@ -140,9 +140,11 @@ export class Servers {
     const known = [this.#seed, ...this.all];
     const primaries = lines.map(({ id, address, flags }) => {
       // A node that has met no other may not know its own address.
-      if (flags.has('myself') && (address === null || lines.length === 1)) return informant;
-      const server = new Server(address, this.#access, this.settings.database, id);
-      return known.find(({ name }) => name === server.name) ?? server;
+      const isInformant = address === null || lines.length === 1 || formatAddress(address) === informant.name;
+      if (flags.has('myself') && isInformant) return informant;
+      const announced = address && { ...address, expected: { kind: 'cluster', id } as const };
+      const server = new Server(announced, this.#access, this.settings.database, id);
+      return known.find(({ name, nodeId }) => name === server.name && nodeId === id) ?? server;
     });
     for (const server of this.all) if (server !== this.#seed && !primaries.includes(server)) server.close();
     this.all = primaries.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
