@@ -87,7 +87,8 @@ async function expectOnlyLargeJob(worker: Socket) {
   let bytes = 0;
   worker.on('data', (chunk: Buffer) => {
     bytes += chunk.length;
-    if (bytes < LARGE_JOB.length) worker.write('PING\r\n');
+    // The server closes once this host has the whole job, which is before the worker has read it.
+    if (bytes < LARGE_JOB.length / 2) worker.write('PING\r\n');
   });
   await once(worker, 'end');
   expect(bytes).toBe(`*2\r\n$1\r\nq\r\n$${LARGE_JOB.length}\r\n${LARGE_JOB}\r\n`.length);

@@ -106,13 +106,14 @@ bool Dismissals::deliver(Delivery& delivery) {
     sent += bytes;
   }
   if (socket.unsent() && socket.send(nullptr, 0) < 0) return is_send_temporary();
-  // A closed socket answers the client's next request with a reset, and drops the replies that it still has.
-  const int fd = socket.fd();
-  if (!delivery.is_tcp || unacknowledged_bytes(fd) == 0 || is_path_broken(fd)) return false;
+  if (!delivery.is_tcp) return false;
   // Sends the close_notify of TLS.
   socket.wrap(nullptr);
-  // This fails once the peer has reset the connection.
-  return shutdown(fd, SHUT_WR) == 0;
+  const int fd = socket.fd();
+  // A closed socket answers the client's next request with a reset, and drops the replies that it still has.
+  const bool is_awaited = unacknowledged_bytes(fd) > 0 && !is_path_broken(fd);
+  // The FIN must precede such a reset. The call fails once the peer has reset the connection.
+  return shutdown(fd, SHUT_WR) == 0 && is_awaited;
 }
 
 }  // namespace kvasir
