@@ -214,7 +214,7 @@ test.each([
   [
     'HSET of one field',
     PACKED,
-    "server.call('HSET', k, 'f7', string.rep('w', 99)) server.call('HSET', k, 'f7', k)",
+    "server.call('HSET', k, 'f7', k) server.call('HSET', k, 'f7', string.rep('w', 99))",
   ],
   ['PFCOUNT', DENSE, "server.call('PFCOUNT', k)"],
   ['TS.ADD', SERIES, "server.call('TS.ADD', k, 9999, 1) server.call('TS.ADD', k, 5000, 1)"],
@@ -227,6 +227,19 @@ test.each([
   const held = [...eachKey(edit)];
   held[1] += " return server.call('INFO', 'memory'):match('mem_snapshots:(%d+)')";
   expect(Number((await client.pipeline([['BGSAVE'], held]))[1])).toBeLessThan(300 * 4000);
+  await expect.poll(() => server.info('rdb_bgsave_in_progress')).toBe('0');
+  await client.send('DEBUG', 'RELOAD', 'NOSAVE');
+  expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
+});
+
+// Only a packed hash has undo records, so this edit serializes the value.
+test('a save has the old value of a hash that is edited again after an edit has unpacked it', async () => {
+  const server = await DiskServer.start('--enable-debug-command', 'yes');
+  const { client } = server;
+  await client.send(...eachKey(PACKED));
+  const digest = await client.send('DEBUG', 'DIGEST');
+  const edits = "server.call('HSET', k, 'f7', string.rep('w', 99)) server.call('HSET', k, 'f7', k)";
+  await client.pipeline([['BGSAVE'], eachKey(edits)]);
   await expect.poll(() => server.info('rdb_bgsave_in_progress')).toBe('0');
   await client.send('DEBUG', 'RELOAD', 'NOSAVE');
   expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
