@@ -1,6 +1,8 @@
 // Implements src/native/import.ts.
-#include <charconv>
 #include <cmath>
+#include <cstdio>
+#include <cstdlib>
+#include <limits>
 
 #include "base/compression/compressed_string.h"
 #include "base/hashing/crc16.h"
@@ -93,9 +95,14 @@ std::string significant_digits(std::string_view number) {
 // Whether the text is an integer that would be printed with other digits after a conversion to a double.
 bool is_rounded_integer(std::string_view text, double real) {
   if (text.find_first_of(".eE") != std::string_view::npos || real == 0) return false;
+  // format_double() is not always the shortest, and the prebuilt binaries cannot use std::to_chars().
+  using Limits = std::numeric_limits<double>;
   char shortest[kDoubleChars];
-  const char* end = std::to_chars(shortest, shortest + kDoubleChars, real, std::chars_format::scientific).ptr;
-  return significant_digits(text) != significant_digits({shortest, static_cast<size_t>(end - shortest)});
+  for (int digits = Limits::digits10; digits <= Limits::max_digits10; digits++) {
+    static_cast<void>(std::snprintf(shortest, sizeof shortest, "%.*e", digits - 1, real));
+    if (std::strtod(shortest, nullptr) == real) break;
+  }
+  return significant_digits(text) != significant_digits(shortest);
 }
 
 // Returns the same text for all notations of a number.
