@@ -17,6 +17,8 @@ constexpr int64_t kMaxSafeInteger = (int64_t{1} << 53) - 1;
 constexpr size_t kItemsPerCall = 2048;
 // A longer string is measured first, instead of getting the room that any string of its length could need.
 constexpr size_t kMaxUnmeasuredUnits = 256 * 1024;
+// A shorter string, such as a command's name or a key, costs less to narrow here than V8's encoder does.
+constexpr size_t kShortUnits = 48;
 // A string of this range of sizes is taken for ASCII if it begins with a sample of that, and is checked
 // later.
 constexpr size_t kMinCopiedFirst = 4096, kMaxCachedBytes = 512 * 1024, kSampleBytes = 512;
@@ -27,6 +29,18 @@ int64_t number_in(Slice digits) {
   uint64_t n = 0;
   for (size_t i = negative ? 1 : 0; i < digits.size; i++) n = n * 10 + static_cast<uint64_t>(digits[i] - '0');
   return static_cast<int64_t>(negative ? 0 - n : n);
+}
+
+bool append_if_ascii(std::span<const char16_t> units, ByteQueue* to) {
+  char* out = to->reserve(units.size() + 1);
+  unsigned bits = 0;
+  for (const char16_t unit : units) {
+    bits |= unit;
+    *out++ = static_cast<char>(unit);
+  }
+  if (bits >= 0x80) return false;
+  to->commit(units.size());
+  return true;
 }
 
 Napi::Error string_too_long(napi_env env) {
@@ -68,7 +82,10 @@ class ReplyEnd {
 
 void append_bytes(napi_env env, napi_value value, ByteQueue* to) {
   size_t n = 0;
-  if (napi_get_value_string_utf16(env, value, nullptr, 0, &n) == napi_ok) {
+  char16_t units[kShortUnits + 1];
+  if (napi_get_value_string_utf16(env, value, units, std::size(units), &n) == napi_ok) {
+    if (n < kShortUnits && append_if_ascii({units, n}, to)) return;
+    if (n == kShortUnits) check_status(env, napi_get_value_string_utf16(env, value, nullptr, 0, &n));
     size_t room = n * kMostBytesPerUnit;
     if (n > kMaxUnmeasuredUnits) check_status(env, napi_get_value_string_utf8(env, value, nullptr, 0, &room));
     // With room for the terminating NUL.

@@ -120,11 +120,12 @@ export class ReplyReader<T = CommandReply<Buffer>> {
     if (at === bytes.length) return null;
     const type = String.fromCharCode(bytes[at]!);
     const types = this.decoder.resp3 ? RESP3_TYPES : RESP2_TYPES;
-    if (!types.includes(type)) throw new Error(INVALID);
+    const isString = type === '$';
+    if (!isString && !types.includes(type)) throw new Error(INVALID);
     const lineEnd = findLineEnd(bytes, at);
     if (lineEnd < 0) return null;
     const next = lineEnd + 2;
-    if (LINE_TYPES.includes(type)) {
+    if (!isString && LINE_TYPES.includes(type)) {
       this.#offset += next - at;
       const integer = type === ':' ? parseInteger(bytes, at + 1, lineEnd) : Number.NaN;
       if (this.decoder.integer && !Number.isNaN(integer)) this.#emit(this.decoder.integer(integer));
@@ -133,7 +134,7 @@ export class ReplyReader<T = CommandReply<Buffer>> {
     }
     const length = parseInteger(bytes, at + 1, lineEnd);
     if (!Number.isInteger(length) || length < -1) throw new Error(INVALID);
-    if (length >= 0 && BULK_TYPES.includes(type))
+    if (length >= 0 && (isString || BULK_TYPES.includes(type)))
       return this.#parseBulk(type, bytes, at, next, next + length);
     this.#offset += next - at;
     if (length < 0) this.#emit(this.decoder.scalar(type, null));

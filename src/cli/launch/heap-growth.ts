@@ -7,3 +7,8 @@ import { setFlagsFromString } from 'node:v8';
 export function limitHeapGrowth(): void {
   if (process.versions.bun === undefined) setFlagsFromString('--heap-growing-percent=25');
 }
+
+/** All items of a reply live until it is printed, so each collection of a slowly growing young generation would copy them. */
+export function growYoungGenerationAtOnce(): void {
+  if (process.versions.bun === undefined) setFlagsFromString('--semi-space-growth-factor=64');
+}

@@ -5,7 +5,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { compileCached } from './code-cache.js';
-import { limitHeapGrowth } from './heap-growth.js';
+import { growYoungGenerationAtOnce, limitHeapGrowth } from './heap-growth.js';
 import { exitOnEarlySignals } from './init-signals.js';
 import { disableMemoryReducer } from './memory-reducer.js';
 import { execWithSemiSpace, freeSemiSpaceOfWorkers, scavengeEarly } from './semi-space.js';
@@ -26,6 +26,8 @@ function launch(bundle: string, entry: string, use: string, onStarted?: () => vo
     limitHeapGrowth();
     scavengeEarly();
     freeSemiSpaceOfWorkers();
+  } else if (use === 'cli') {
+    growYoungGenerationAtOnce();
   }
   const { script, saveCache } = compileCached(file, use);
   const main: Main = script.runInThisContext()(createRequire(file), file)[entry];

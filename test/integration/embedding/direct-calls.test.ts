@@ -28,6 +28,7 @@ describe.each([
     );
     const texts = [
       '',
+      ...[47, 48, 49].flatMap((length) => ['x', 'é', 'Ā', '😀'].map((last) => 'x'.repeat(length - 1) + last)),
       'é😀\0',
       'a\ud800',
       `${'x'.repeat(70_000)}é`,
