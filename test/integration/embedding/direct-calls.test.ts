@@ -28,12 +28,12 @@ describe.each([
     );
     const texts = [
       '',
-      ...[47, 48, 49].flatMap((length) => ['x', 'é', 'Ā', '😀'].map((last) => 'x'.repeat(length - 1) + last)),
       'é😀\0',
       'a\ud800',
       `${'x'.repeat(70_000)}é`,
       'いろは'.repeat(400_000),
       'é'.repeat(300),
+      ...[47, 48, 49].flatMap((length) => ['x', 'é', 'Ā', '😀'].map((last) => 'x'.repeat(length - 1) + last)),
     ];
     for (const text of texts) expect((await call('ECHO', text)) === Buffer.from(text).toString()).toBe(true);
     for (const hex of [
