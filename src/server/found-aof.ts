@@ -69,12 +69,17 @@ export function aofState(config: Config, isOn: boolean): string {
   return stateOf(findAof(config), isOn);
 }
 
-/** Whether the AOF is still as a first start in an empty directory creates it. */
-export function isUnusedAof({ manifest, paths: [base = '', ...increments] }: FoundAof): boolean {
-  if (manifest === null) return sizeOf(base) === 0;
+/** Whether the base is the one that a first start in an empty directory creates. */
+export function hasEmptyFirstBase({ manifest, paths: [base = ''] }: FoundAof): boolean {
   // The base is missing if the move of a single file into the directory was interrupted.
-  const hasEmptyBase = manifest.base?.seq === 1 && sizeOf(base) !== undefined && !hasData(base);
-  return hasEmptyBase && increments.every((path) => sizeOf(path) === 0);
+  return manifest?.base?.seq === 1 && sizeOf(base) !== undefined && !hasData(base);
+}
+
+/** Whether the AOF is still as a first start in an empty directory creates it. */
+export function isUnusedAof(aof: FoundAof): boolean {
+  const [base = '', ...increments] = aof.paths;
+  if (aof.manifest === null) return sizeOf(base) === 0;
+  return hasEmptyFirstBase(aof) && increments.every((path) => sizeOf(path) === 0);
 }
 
 export function lastWriteMs(paths: readonly string[]): number {

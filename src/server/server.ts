@@ -41,7 +41,7 @@ import { Backup } from './backup.js';
 import { startCompression } from './compression.js';
 import type { ServerSetup } from './configure.js';
 import { disownData } from './former-member.js';
-import { aofState } from './found-aof.js';
+import { aofState, findAof, hasEmptyFirstBase, isUnusedAof } from './found-aof.js';
 import { seedHashes } from './hash-seed.js';
 import type { ServerHost } from './host.js';
 import { HostLimits } from './host-limits.js';
@@ -104,6 +104,7 @@ export class Server implements ServerContext {
   readonly #limits: HostLimits;
   #group: Group | null = null;
   #state: 'starting' | 'serving' | 'ended' = 'starting';
+  #isAofUsedOnDisk = false;
   /** Each resolves with the function that stops the service. */
   readonly #httpServices: Promise<() => void>[] = [];
   #resolveStopped!: (outcome: Promise<Error | null>) => void;
@@ -326,6 +327,14 @@ export class Server implements ServerContext {
     await this.aof.start(loadRdb, rival, aofSections);
   }
 
+  /** A start refuses a snapshot with data beside an unused AOF, so a power loss must not be able to leave that. */
+  #syncFirstWrites(): void {
+    if (this.#isAofUsedOnDisk) return;
+    const aof = findAof(this.config);
+    if (aof === null || isUnusedAof(aof)) return;
+    this.#isAofUsedOnDisk = !hasEmptyFirstBase(aof) || this.native.aof.sync();
+  }
+
   /** Ends the server as a crash would: nothing is saved, and no pending reply or cluster vote is sent. */
   #fail(code: string, message: string): void {
     if (this.ended) return;
@@ -526,7 +535,7 @@ export class Server implements ServerContext {
       rewriting: () => this.aof.rewriting,
       aofState: () => {
         // The snapshot has the writes of this turn, so the AOF's mark must cover them. The turn's end handles a failure.
-        if (this.aof.hasBase) native.aof.flush();
+        if (this.aof.hasBase && native.aof.flush()) this.#syncFirstWrites();
         // A replica's AOF lags only during a full sync, which a restart repeats.
         return aofState(
           config,

@@ -411,3 +411,10 @@ test('turning the AOF on does not wait for a stalled fsync', async () => {
   await server.losePower();
   expect(await server.client.send('GET', 'key')).toBe('1');
 });
+
+test('a server starts after a power loss that follows its first writes and a save', async () => {
+  const server = await DiskServer.start(...AOF, '--appendfsync', 'no');
+  await server.client.pipeline([['SET', 'k', 'v'], ['SAVE']]);
+  await server.losePower();
+  expect(await server.client.send('GET', 'k')).toBe('v');
+});
