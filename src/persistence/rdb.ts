@@ -50,8 +50,8 @@ export interface RdbDependencies extends RdbLoaderDependencies {
   history: () => ReplicationFields | null;
   /** The append-only file is being rewritten, which a background save has to wait for. */
   rewriting: () => boolean;
-  /** For SaveFileOptions.aofState. */
-  aofState: () => string;
+  /** Syncs the AOF for a save that begins, and returns SaveFileOptions.aofState. */
+  aofState: (isForeground: boolean) => string;
 }
 
 /** Statistics for INFO persistence. Times are in seconds, or -1. */
@@ -143,7 +143,7 @@ export class Rdb {
     const fileOptions = {
       ...this.#fileOptions({ keepCache, unlogged }),
       installAs: files.path,
-      aofState: this.#deps.aofState(),
+      aofState: this.#deps.aofState(true),
       interrupt,
     };
     const keepMode = this.#createTemporary(files);
@@ -337,7 +337,7 @@ export class Rdb {
     const fileOptions = {
       ...this.#fileOptions({ keepCache: forReplicas, forReplicas }),
       installAs: files.path,
-      aofState: this.#deps.aofState(),
+      aofState: this.#deps.aofState(false),
     };
     const keepMode = this.#createTemporary(files);
     const job = jobs.startFile(files.temporaryPath, fileOptions);

@@ -19,8 +19,11 @@ export function chooseAofName(config: Config, isEmbedded: boolean): void {
   const isGiven = config.wasLoaded('appendonly');
   if (own === null) {
     if (!isEmbedded) return;
-    if (usual === null ? isGiven && hasUsualSnapshot : isGiven || hasUsualSnapshot) return;
-    if (usual !== null) checkIsOthers(config, usual);
+    if (usual !== null) {
+      // Either setting shows that the AOF of the usual name is this server's.
+      if (isGiven || hasUsualSnapshot) return;
+      checkIsOthers(config, usual);
+    } else if (isGiven && hasUsualSnapshot) return;
   } else if (usual !== null && hasUsualSnapshot && config.bool('appendonly') && !isUnusedAof(usual)) {
     throw refusal(
       `${inDir(config, own.name)} and ${usual.name} may both be this server's AOF. Move the outdated one away, or set appendfilename.`,

@@ -42,6 +42,7 @@ export function findAof(config: Config, name = config.str('appendfilename')): Fo
 const markOf = (paths: readonly string[] | undefined): string =>
   (paths && sealOf(paths.map(toPath))) ?? 'none';
 
+/** What a snapshot records: whether the AOF has its data too, and the marks of the AOF beside it and of its base. */
 export function stateOf(aof: FoundAof | null, isOn: boolean): string {
   return `${isOn ? 'yes' : 'no'} ${markOf(aof?.paths)} ${markOf(aof?.paths.slice(0, 1))}`;
 }
@@ -62,11 +63,6 @@ export function placeOf(snapshot: string, aof: FoundAof): 'end' | 'within' | 'be
   const baseCreated = openAddon().readRdbOrigin(aof.paths[0] ?? '').created;
   if (created === 0 || baseCreated === 0 || created === baseCreated) return 'unknown';
   return created < baseCreated ? 'before' : 'after';
-}
-
-/** What a snapshot records: whether the AOF has its data too, and the marks of the AOF beside it and of its base. */
-export function aofState(config: Config, isOn: boolean): string {
-  return stateOf(findAof(config), isOn);
 }
 
 /** Whether the base is the one that a first start in an empty directory creates. */

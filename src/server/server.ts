@@ -37,11 +37,12 @@ import { removeAbandonedFiles } from '../persistence/temporary-files.js';
 import { Replication } from '../replication/replication.js';
 import { Programs } from '../scripting/programs.js';
 import { ClusterSearch } from '../search/cluster-search.js';
+import { AofAtSave } from './aof-at-save.js';
 import { Backup } from './backup.js';
 import { startCompression } from './compression.js';
 import type { ServerSetup } from './configure.js';
 import { disownData } from './former-member.js';
-import { aofState, findAof, hasEmptyFirstBase, isUnusedAof } from './found-aof.js';
+import { findAof, stateOf } from './found-aof.js';
 import { seedHashes } from './hash-seed.js';
 import type { ServerHost } from './host.js';
 import { HostLimits } from './host-limits.js';
@@ -104,7 +105,6 @@ export class Server implements ServerContext {
   readonly #limits: HostLimits;
   #group: Group | null = null;
   #state: 'starting' | 'serving' | 'ended' = 'starting';
-  #isAofUsedOnDisk = false;
   /** Each resolves with the function that stops the service. */
   readonly #httpServices: Promise<() => void>[] = [];
   #resolveStopped!: (outcome: Promise<Error | null>) => void;
@@ -327,14 +327,6 @@ export class Server implements ServerContext {
     await this.aof.start(loadRdb, rival, aofSections);
   }
 
-  /** A start refuses a snapshot with data beside an unused AOF, so a power loss must not be able to leave that. */
-  #syncFirstWrites(): void {
-    if (this.#isAofUsedOnDisk) return;
-    const aof = findAof(this.config);
-    if (aof === null || isUnusedAof(aof)) return;
-    this.#isAofUsedOnDisk = !hasEmptyFirstBase(aof) || this.native.aof.sync();
-  }
-
   /** Ends the server as a crash would: nothing is saved, and no pending reply or cluster vote is sent. */
   #fail(code: string, message: string): void {
     if (this.ended) return;
@@ -527,20 +519,17 @@ export class Server implements ServerContext {
 
   #createRdb(slots: SlotsInFiles): Rdb {
     const { config, log, native } = this;
+    const aofAtSave = new AofAtSave(config, native.aof);
     return new Rdb({
       config,
       log,
       native,
       jobs: this.#snapshots,
       rewriting: () => this.aof.rewriting,
-      aofState: () => {
-        // The snapshot has the writes of this turn, so the AOF's mark must cover them. The turn's end handles a failure.
-        if (this.aof.hasBase && native.aof.flush()) this.#syncFirstWrites();
+      aofState: (isForeground) => {
+        if (this.aof.hasBase) return stateOf(aofAtSave.sync(isForeground), true);
         // A replica's AOF lags only during a full sync, which a restart repeats.
-        return aofState(
-          config,
-          this.aof.hasBase || (config.bool('appendonly') && this.replication.following),
-        );
+        return stateOf(findAof(config), config.bool('appendonly') && this.replication.following);
       },
       history: () => {
         const own = () =>

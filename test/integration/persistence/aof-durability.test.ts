@@ -412,9 +412,29 @@ test('turning the AOF on does not wait for a stalled fsync', async () => {
   expect(await server.client.send('GET', 'key')).toBe('1');
 });
 
-test('a server starts after a power loss that follows its first writes and a save', async () => {
+test.each(['SAVE', 'BGSAVE'])('a power loss after %s keeps the saved writes in the AOF', async (command) => {
   const server = await DiskServer.start(...AOF, '--appendfsync', 'no');
-  await server.client.pipeline([['SET', 'k', 'v'], ['SAVE']]);
+  for (const values of [['first', 'second'], ['third']]) {
+    for (const value of values) {
+      await server.client.pipeline([['SET', 'k', value], [command]]);
+      await expect.poll(() => server.info('rdb_bgsave_in_progress')).toBe('0');
+    }
+    await expect.poll(() => server.info('aof_pending_bio_fsync')).toBe('0');
+    await server.losePower();
+    expect(await server.client.send('GET', 'k')).toBe(values.at(-1));
+  }
+});
+
+test('BGSAVE waits only for the fsync of the first writes to a new AOF', async () => {
+  const server = await DiskServer.start(...AOF, '--appendfsync', 'no');
+  const save = async (value) => {
+    await server.client.pipeline([['SET', 'k', value], ['BGSAVE']]);
+    await expect.poll(() => server.info('rdb_bgsave_in_progress')).toBe('0');
+  };
+  server.disk.delay('sync', 300, INCREMENT);
+  await save('first');
+  server.disk.hold('sync', { ...INCREMENT, once: true });
+  await save('second');
   await server.losePower();
-  expect(await server.client.send('GET', 'k')).toBe('v');
+  expect(await server.client.send('GET', 'k')).toBe('first');
 });
