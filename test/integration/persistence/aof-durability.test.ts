@@ -438,3 +438,10 @@ test('BGSAVE waits only for the fsync of the first writes to a new AOF', async (
   await server.losePower();
   expect(await server.client.send('GET', 'k')).toBe('first');
 });
+
+test('a server starts after a power loss that follows its first writes and a save', async () => {
+  const server = await DiskServer.start(...AOF, '--appendfsync', 'no');
+  await server.client.pipeline([['SET', 'k', 'v'], ['SAVE']]);
+  await server.losePower();
+  expect(await server.client.send('GET', 'k')).toBe('v');
+});
