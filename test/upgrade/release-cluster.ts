@@ -110,12 +110,21 @@ export class ReleaseCluster {
       for (const options of members) groups[i]!.push(await Node.create(options));
     }
     const cluster = new ReleaseCluster(groups);
-    onTestFinished(() => cluster.#stopWriting());
+    onTestFinished(() => cluster.stopWriting());
     await cluster.#form();
-    cluster.#isWriting = true;
-    cluster.#writers = LISTS.map((list) => cluster.#write(list));
-    await cluster.takesWrites();
+    await cluster.startWriting();
     return cluster;
+  }
+
+  async startWriting(): Promise<void> {
+    this.#isWriting = true;
+    this.#writers = LISTS.map((list) => this.#write(list));
+    await this.takesWrites();
+  }
+
+  async stopWriting(): Promise<void> {
+    this.#isWriting = false;
+    await Promise.all(this.#writers);
   }
 
   get nodes(): Node[] {
@@ -162,7 +171,7 @@ export class ReleaseCluster {
   /** Stops the writers. Then every acknowledged write is there, and replicas equal their primaries. */
   async verify(): Promise<void> {
     await this.takesWrites();
-    await this.#stopWriting();
+    await this.stopWriting();
     await this.whole();
     for (const list of LISTS) {
       const replies = await Promise.all(this.nodes.map((node) => node.send('LRANGE', list, 0, -1)));
@@ -188,11 +197,6 @@ export class ReleaseCluster {
       for (const replica of replicas)
         await expect.poll(() => replica.send('CLUSTER', 'REPLICATE', primary!.id)).toBe('OK');
     await this.whole();
-  }
-
-  async #stopWriting(): Promise<void> {
-    this.#isWriting = false;
-    await Promise.all(this.#writers);
   }
 
   /** Tries the next node after any failure. */

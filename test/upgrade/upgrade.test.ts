@@ -144,15 +144,34 @@ test.each([
 );
 
 describe('a durable cluster stopped as a whole', () => {
+  async function restartAll({ nodes }: ReleaseCluster, signal: NodeJS.Signals): Promise<void> {
+    await Promise.all(nodes.map((node) => node.stop(signal)));
+    await Promise.all(nodes.map((node) => node.start('current')));
+  }
+
   test.each<[string, NodeJS.Signals, string[][]]>([
     ['with an AOF', 'SIGTERM', [AOF, AOF]],
     ['with an AOF', 'SIGKILL', [AOF, AOF]],
     ['with an RDB file', 'SIGTERM', [RDB, RDB]],
-    ['with an AOF only on its replicas', 'SIGTERM', [[], AOF]],
   ])('%s, by %s', async (_, signal, members) => {
     const cluster = await durableCluster(3, ...members);
-    await Promise.all(cluster.nodes.map((node) => node.stop(signal)));
-    await Promise.all(cluster.nodes.map((node) => node.start('current')));
+    await restartAll(cluster, signal);
+    await verifyControlled(cluster);
+  });
+
+  test('with an AOF only on its replicas: by the steps of the changelog, and then under writes', async () => {
+    const cluster = await durableCluster(3, [], AOF);
+    await cluster.stopWriting();
+    await restartAll(cluster, 'SIGTERM');
+    await cluster.startWriting();
+    await cluster.inForce();
+    for (const [withoutFiles] of cluster.shards as [Node][]) {
+      if ((await withoutFiles.info()).role === 'slave') await withoutFiles.send('CLUSTER', 'FAILOVER');
+      await withoutFiles.shows({ role: 'master' });
+    }
+    await cluster.whole();
+    await cluster.inForce();
+    await restartAll(cluster, 'SIGTERM');
     await verifyControlled(cluster);
   });
 });

@@ -176,6 +176,42 @@ describe('a member that has stopped', () => {
   });
 });
 
+describe('a primary that stops together with its only replica', () => {
+  /** Writes go on until the replica has gone. The primary outlasts it, as when it waits for a slow client. */
+  function outlastReplica(persistence: Persistence) {
+    const simulation = new Simulation(1, {});
+    let hosts = 0;
+    const [primary, replica] = simulation.form(3, 1, () => (hosts++ === 0 ? persistence : 'always'))[0]!;
+    expect(commits(simulation, primary!, 100)).toBe(true);
+    primary!.server.deliver(() => primary!.server.shard.departure.begin(false));
+    replica!.stop();
+    while (replica!.process !== null) commits(simulation, primary!, 0.5);
+    expect(primary!.stance).toBe('primary');
+    return { simulation, primary: primary!, replica: replica! };
+  }
+
+  test.each(['none', 'rdb'] as const)('loses no acknowledged write with persistence %s', (persistence) => {
+    const { simulation, primary, replica } = outlastReplica(persistence);
+    commits(simulation, primary, 100);
+    stop(simulation, primary);
+    for (const host of [primary, replica]) host.start();
+    simulation.verify();
+    expect(lengthOf(replica)).toBe(lengthOf(primary));
+  });
+
+  test('takes writes again if its stop is cancelled', () => {
+    const { simulation, primary } = outlastReplica('none');
+    expect(commits(simulation, primary)).toBe(false);
+    primary.server.deliver(() => primary.server.shard.departure.cancel());
+    expect(commits(simulation, primary)).toBe(true);
+  });
+
+  test('takes writes to the end with an AOF', () => {
+    const { simulation, primary } = outlastReplica('always');
+    expect(commits(simulation, primary)).toBe(true);
+  });
+});
+
 test('a primary that stops first admits a replica that is connecting, and hands over to it', () => {
   const { simulation, append, primary, replica } = cluster(3, 1);
   stop(simulation, replica);

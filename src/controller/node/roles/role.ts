@@ -101,7 +101,8 @@ export class Role {
     const { leading, stance } = this;
     this.#pause(
       stance.kind === 'waiting' ||
-        (leading !== null && (leading.switchover.pausesWrites || !store.copy.mayAppend)),
+        (leading !== null &&
+          (leading.switchover.pausesWrites || leading.stopsWithLastMembers || !store.copy.mayAppend)),
     );
   }
 
