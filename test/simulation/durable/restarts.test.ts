@@ -212,6 +212,21 @@ describe('a primary that stops together with its only replica', () => {
   });
 });
 
+test.each([
+  ['none', false],
+  ['rdb', false],
+  ['everysec', true],
+] as const)(
+  'a primary with persistence %s that stops after its only replica takes writes: %s',
+  (persistence, takes) => {
+    const { simulation, primary, replica } = shardWith(persistence, 3, 1);
+    stop(simulation, replica);
+    expect(commits(simulation, primary)).toBe(true);
+    primary.server.deliver(() => primary.server.shard.departure.begin(false));
+    expect(commits(simulation, primary)).toBe(takes);
+  },
+);
+
 test('a primary that stops first admits a replica that is connecting, and hands over to it', () => {
   const { simulation, append, primary, replica } = cluster(3, 1);
   stop(simulation, replica);

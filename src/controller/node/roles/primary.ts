@@ -57,8 +57,8 @@ export class Primary {
   readonly #began: { readonly at: number; readonly offset: number };
   /** A write would have to wait until the members that have stopped are dropped. */
   keepsStoppedMembers = false;
-  /** This node stops with its last members and has no AOF, so a write that only it has could end with it. */
-  stopsWithLastMembers = false;
+  /** This node stops and has neither a member nor an AOF, so a write that only it has could end with it. */
+  stopsAlone = false;
 
   constructor(
     private readonly world: ControllerWorld,
@@ -224,13 +224,12 @@ export class Primary {
     const wanted = this.#inSync.members;
     const wantedIds = wanted.map((key) => memberOf(key).id);
     const isStopping = isLeaving && !store.isDiskFailing;
-    const hasStoppedMembers = this.#stopped.keep(store.state, shard, wantedIds, world.now(), isLeaving);
-    this.stopsWithLastMembers =
-      isStopping && hasStoppedMembers && wanted.length === 0 && data.files.retention().kind === 'none';
+    this.stopsAlone = isStopping && wanted.length === 0 && data.files.retention().kind === 'none';
     // If this node stops before any write of its term, it can do without the first commit.
     const stopsUnwritten = isStopping && progress.lastWrite <= this.#began.offset;
     this.keepsStoppedMembers =
-      hasStoppedMembers && (this.isAtRest || stopsUnwritten || this.stopsWithLastMembers);
+      this.#stopped.keep(store.state, shard, wantedIds, world.now(), isLeaving) &&
+      (this.isAtRest || stopsUnwritten || this.stopsAlone);
     const keepsCandidates = wanted.length < settings.minReplicas || this.keepsStoppedMembers;
     const hasCandidates = shard.candidates.length > 0;
     if (

@@ -102,7 +102,7 @@ export class Role {
     this.#pause(
       stance.kind === 'waiting' ||
         (leading !== null &&
-          (leading.switchover.pausesWrites || leading.stopsWithLastMembers || !store.copy.mayAppend)),
+          (leading.switchover.pausesWrites || leading.stopsAlone || !store.copy.mayAppend)),
     );
   }
 
