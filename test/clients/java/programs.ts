@@ -24,6 +24,7 @@ export default {
       'mvn',
       '-B',
       '-q',
+      'enforcer:enforce',
       'compiler:compile',
       'dependency:build-classpath',
       `-Dmdep.outputFile=${LIBRARIES_FILE}`,

@@ -2,7 +2,8 @@ import type { Language } from '../program.js';
 
 export default {
   build: [
-    ['python3', '-m', 'venv', 'venv'],
+    // Without --clear, an environment from an earlier run keeps its interpreter.
+    ['python3', '-m', 'venv', '--clear', 'venv'],
     ['venv/bin/pip', 'install', 'valkey==6.2.0'],
   ],
   programs: [
