@@ -1,9 +1,10 @@
 # docs/guides/containers.md explains how to build and run this image.
-ARG NODE_IMAGE=node:24-bookworm-slim
+ARG NODE_IMAGE=node:26-trixie-slim
 
 FROM ${NODE_IMAGE} AS build
+# node-gyp builds the addon, because Debian's CMake is too old. Debian's compiler matches the image's C++ library.
 RUN apt-get update \
-  && apt-get install -y --no-install-recommends cmake g++ make \
+  && apt-get install -y --no-install-recommends g++ make python3 \
   && rm -rf /var/lib/apt/lists/*
 WORKDIR /src
 COPY package.json package-lock.json ./

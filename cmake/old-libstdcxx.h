@@ -30,3 +30,19 @@ namespace std {
 #endif
 }
 }  // namespace std
+
+// GCC 13 and later keep a rare path of std::string::replace in the library (GLIBCXX_3.4.31), and GCC 14 and later end a
+// noexcept function that throws with __cxa_call_terminate (CXXABI_1.3.15). This binary gets its own of both.
+#if _GLIBCXX_RELEASE >= 14
+#include <cxxabi.h>
+
+#include <exception>
+#include <string>
+
+template void std::string::_M_replace_cold(char*, size_t, const char*, size_t, size_t);
+
+extern "C" __attribute__((weak, used, visibility("hidden"))) void __cxa_call_terminate(void* exception) noexcept {
+  if (exception != nullptr) abi::__cxa_begin_catch(exception);
+  std::terminate();
+}
+#endif

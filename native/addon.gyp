@@ -8,9 +8,9 @@
       "include_dirs": ["native/core", "<!(node -p \"require('node-addon-api').include_dir\")"],
       "defines": ["NAPI_VERSION=9", "NAPI_CPP_EXCEPTIONS", "NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS", "NDEBUG"],
       "cflags!": ["-fno-exceptions"],
-      "cflags_cc!": ["-fno-exceptions", "-fno-rtti", "-std=gnu++17", "-std=gnu++20"],
+      "cflags_cc!": ["-fno-exceptions", "-fno-rtti", "-std=gnu++20"],
       "cflags": ["-O3", "-fno-strict-aliasing", "-ffp-contract=off", "-fvisibility=hidden", "-flto=auto"],
-      "cflags_cc": ["-std=c++20", "-fvisibility-inlines-hidden"],
+      "cflags_cc": ["-std=c++23", "-fvisibility-inlines-hidden"],
       "ldflags": ["-flto=auto", "-Wl,--gc-sections", "-Wl,-z,nodelete"],
       "conditions": [
         ["target_arch=='x64'", {"cflags": ["-march=x86-64-v2"]}]

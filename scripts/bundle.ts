@@ -9,7 +9,7 @@ const { resolve } = createRequire(import.meta.url);
 const COMMON: BuildOptions = {
   bundle: true,
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   packages: 'external',
   inject: ['./base/timers.js'],
   sourcemap: true,

@@ -216,8 +216,7 @@ export function run(command, { cwd = root, env = process.env, onOutput = () => {
 export async function compile(dir = root, onProgress = () => {}, plan = compilePlan(dir)) {
   if (plan === null) {
     throw new Error(
-      'Compiling Kvasir takes a C++20 compiler and cmake (or node-gyp and python).\n' +
-        'On Debian or Ubuntu: apt-get install g++ cmake',
+      'Compiling Kvasir takes a C++23 compiler (GCC 16) and CMake 4.4, or node-gyp and Python.',
     );
   }
   if (isForeignBuild(dir, plan.tool)) rmSync(join(dir, 'build'), { recursive: true });

@@ -6,7 +6,7 @@
  * --available leaves out, and names, the targets that this machine's toolchains cannot build. Without it they
  * are errors. If that leaves none for this machine, the package gets the machine's own build.
  *
- * The glibc ones run wherever Node 20 runs: glibc 2.28 and the libstdc++ of GCC 8 (Debian 10, RHEL 8).
+ * The glibc ones run wherever Node 26 runs: glibc 2.28 and the libstdc++ of GCC 8 (Debian 10, RHEL 8).
  * libstdc++ is not linked statically, because that would require a newer glibc. x64 is built on an x64
  * machine; arm64 natively or with a cross-compiler. The musl one, for Alpine, is built by zig and contains
  * its C++ library.
@@ -29,13 +29,14 @@ const OLD_LIBSTDCXX = `-DCMAKE_CXX_FLAGS=-include ${join(root, 'cmake/old-libstd
 const TARGETS = {
   x64: {
     programs: ['cmake', 'g++', 'strip'],
-    remedy: 'apt-get install cmake g++ binutils',
+    remedy: 'Install CMake 4.4, GCC 16 and binutils.',
     strip: 'strip',
     options: [OLD_LIBSTDCXX],
   },
   arm64: {
     programs: ['cmake', 'aarch64-linux-gnu-g++', 'aarch64-linux-gnu-strip'],
-    remedy: 'apt-get install cmake g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static',
+    remedy:
+      'Install CMake 4.4, and run: apt-get install g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static',
     strip: 'aarch64-linux-gnu-strip',
     options: [OLD_LIBSTDCXX, `-DCMAKE_TOOLCHAIN_FILE=${join(root, 'cmake/aarch64-linux-gnu.cmake')}`],
   },
@@ -117,7 +118,7 @@ async function prebuild(target) {
     if (left.length > 0) {
       const names = left.map(({ symbol, version }) => `  ${version} ${symbol}`).join('\n');
       throw new ToolchainError(
-        `linux-${target}: needs newer system libraries than Node 20 does (${JSON.stringify(FLOORS)}):\n${names}`,
+        `linux-${target}: needs newer system libraries than Node 26 does (${JSON.stringify(FLOORS)}):\n${names}`,
       );
     }
     mkdirSync(dirname(productOf(target)), { recursive: true });

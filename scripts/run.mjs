@@ -1,5 +1,5 @@
 /**
- * Runs a TypeScript program of this repository, which Node 20 cannot do directly.
+ * Runs a TypeScript program of this repository. Node cannot, because it does not resolve `.js` imports to `.ts` files.
  *
  *   node [NODE OPTION...] scripts/run.mjs PROGRAM.ts[,CHILD.ts...] [ARGUMENT...]
  *

@@ -44,9 +44,8 @@ export async function installDependencies() {
 
 /** Enforces the Node version of package.json, since an older one fails with confusing errors. */
 export function checkNodeVersion(version = process.versions.node) {
-  const [major, minor] = version.split('.').map(Number);
-  if (major > 20 || (major === 20 && minor >= 17)) return;
-  throw new Error(`Kvasir needs Node 20.17 or later; this is ${version}.`);
+  if (Number.parseInt(version, 10) < 26)
+    throw new Error(`Kvasir needs Node 26 or later; this is ${version}.`);
 }
 
 /** Runs a script. On failure, prints the message without a stack trace and sets exit code 1. */

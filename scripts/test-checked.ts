@@ -47,7 +47,7 @@ async function linkNode(): Promise<void> {
     .map((name) => execFileSync('clang++', [`-print-file-name=${name}`], { encoding: 'utf8' }).trim())
     .find((path) => existsSync(path));
   if (runtime === undefined)
-    throw new Error('clang has no AddressSanitizer runtime: install libclang-rt-dev.');
+    throw new Error('clang has no AddressSanitizer runtime: install libclang-rt-22-dev.');
   mkdirSync(NODE_DIRECTORY, { recursive: true });
   await execute('patchelf', '--add-needed', runtime, '--output', `${node}.new`, process.execPath);
   chmodSync(`${node}.new`, 0o755);

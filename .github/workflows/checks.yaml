@@ -23,7 +23,7 @@ jobs:
     timeout-minutes: 360
     # The checks install Debian's packages, and create network namespaces as root.
     container:
-      image: node:20-bookworm
+      image: gcc:16
       options: --init --privileged --sysctl net.ipv6.conf.all.disable_ipv6=0
     defaults:
       run:
@@ -37,6 +37,13 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - name: Install CMake
+        run: |
+          micromamba create -y -p /opt/cmake --override-channels -c conda-forge cmake=4.4
+          ln -s /opt/cmake/bin/{cmake,ctest} /usr/local/bin
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
       - name: Run the checks
         env:
           SECTIONS: ${{ inputs.sections }}

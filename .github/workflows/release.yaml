@@ -17,8 +17,8 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
-    # A newer toolchain could make the addons need newer system libraries.
-    container: node:20-bookworm
+    # A newer Debian would make the addons need a newer glibc.
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v5
         with:
@@ -30,12 +30,12 @@ jobs:
       - name: Install the toolchains
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends cmake g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static
-          micromamba create -y -p /opt/tools --override-channels -c conda-forge zig=0.15 kubernetes-helm=4
+          apt-get install -y --no-install-recommends g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static
+          micromamba create -y -p /opt/tools --override-channels -c conda-forge gxx=16 cmake=4.4 zig=0.15 kubernetes-helm=4
       - name: Build and try the release
         run: |
           chown -R root: . "$HOME"
-          PATH="$PATH:/opt/tools/bin" npm run release -- --tag "$GITHUB_REF_NAME"
+          PATH="/opt/tools/bin:$PATH" npm run release -- --tag "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4
         with:
           name: release

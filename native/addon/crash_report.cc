@@ -214,7 +214,7 @@ void alarm_signal(int, siginfo_t* info, void*) {
 }
 
 void handle(int sig, void (*handler)(int, siginfo_t*, void*), int flags) {
-  struct sigaction action {};
+  struct sigaction action{};
   sigemptyset(&action.sa_mask);
   action.sa_flags = SA_SIGINFO | flags;
   action.sa_sigaction = handler;

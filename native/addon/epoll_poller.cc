@@ -323,9 +323,7 @@ void EpollHub::run_shared() {
 void EpollHub::set_timer() {
   uv_update_time(loop_);
   const int ms = timeout_ms(-1);
-  if (ms >= 0)
-    uv_timer_start(
-        &handles_->timer, [](uv_timer_t*) {}, static_cast<uint64_t>(ms), 0);
+  if (ms >= 0) uv_timer_start(&handles_->timer, [](uv_timer_t*) {}, static_cast<uint64_t>(ms), 0);
 }
 
 void EpollHub::run_owned() {

@@ -14,7 +14,7 @@ ExitOnInterrupt* ExitOnInterrupt::current_ = nullptr;
 ExitOnInterrupt::ExitOnInterrupt(Line line, std::string file)
     : line_(std::move(line)), file_(std::move(file)) {
   current_ = this;
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = exit_now;
   sigemptyset(&action.sa_mask);
   sigaction(SIGINT, &action, &previous_);

@@ -28,7 +28,7 @@ class ExitOnInterrupt {
   static ExitOnInterrupt* current_;
   Line line_;
   std::string file_;
-  struct sigaction previous_ {};
+  struct sigaction previous_{};
 };
 
 }  // namespace kvasir

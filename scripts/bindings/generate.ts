@@ -36,9 +36,9 @@ function parameter(types: CppTypes, name: string, type: ast.TSType): string {
 function method(types: CppTypes, member: ast.TSTypeElement): Method {
   if (member.type !== 'TSMethodSignature') return setter(types, member);
   const name = nameOf(member.key);
-  const returned = member.typeAnnotation ?? unsupported(member, 'the return type is missing');
+  const returned = member.returnType ?? unsupported(member, 'the return type is missing');
   const result = types.translate(returned.typeAnnotation, 'result');
-  const list = member.parameters.map(fieldOf).map((field) => parameter(types, field.name, field.type));
+  const list = member.params.map(fieldOf).map((field) => parameter(types, field.name, field.type));
   return { name, declaration: `${result} ${snakeCase(name)}(${list.join(', ')});` };
 }
 
@@ -47,7 +47,7 @@ function setter(types: CppTypes, member: ast.TSTypeElement): Method {
   const { name, type } = fieldOf(member);
   if (type.type !== 'TSTypeReference' || nameOf(type) !== 'Setter')
     unsupported(member, 'expected a method or a Setter');
-  const [value, variable] = type.typeParameters!.params;
+  const [value, variable] = type.typeArguments!.params;
   return assignment(types, name, value!, nameOf(variable!));
 }
 

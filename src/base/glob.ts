@@ -27,7 +27,7 @@ export function globMatch(pattern: string, text: string, options: { ignoreCase?:
   let retry: { p: number; t: number } | undefined;
   let stars = 0;
   let p = 0;
-  for (let t = 0; t < text.length; ) {
+  for (let t = 0; t < text.length;) {
     if (pattern[p] === '*') {
       p = skipStars(pattern, p);
       if (p === pattern.length) return true;

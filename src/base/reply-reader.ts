@@ -15,13 +15,7 @@ export class ReplyError extends Error {
 
 /** A status is a string and a bulk string is `Bulk`. An integer is a bigint only outside the safe range of numbers. */
 export type CommandReply<Bulk = string> =
-  | Bulk
-  | string
-  | number
-  | bigint
-  | null
-  | ReplyError
-  | CommandReply<Bulk>[];
+  Bulk | string | number | bigint | null | ReplyError | CommandReply<Bulk>[];
 
 /** Builds the values that a reader emits. `type` is the RESP type character. */
 export interface ReplyDecoder<T> {

@@ -40,7 +40,7 @@ export function intersect(some: Slots, others: Slots): SlotRange[] {
 }
 
 export function overlaps(some: Slots, others: Slots): boolean {
-  for (let i = 0, j = 0; i < some.length && j < others.length; ) {
+  for (let i = 0, j = 0; i < some.length && j < others.length;) {
     if (some[i]![1] < others[j]![0]) i++;
     else if (others[j]![1] < some[i]![0]) j++;
     else return true;

@@ -131,7 +131,7 @@ export class ControlPlane implements BusLinks<Link> {
   }
 
   settle(): void {
-    for (let topology: Topology | null = null; topology !== this.topology; ) {
+    for (let topology: Topology | null = null; topology !== this.topology;) {
       topology = this.topology;
       const image = this.#promisedImage ?? this.#modeChange?.update() ?? null;
       topology.settle();

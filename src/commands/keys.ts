@@ -164,7 +164,7 @@ function delexKeys(args: readonly string[]): KeyReference[] {
 /** The keys of the conditions; none if one is malformed. */
 function execKeys(args: readonly string[]): KeyReference[] {
   const keys: KeyReference[] = [];
-  for (let i = 1; i < args.length; ) {
+  for (let i = 1; i < args.length;) {
     const arg = args[i]!;
     const compares = isWord(arg, 'ifeq') || isWord(arg, 'ifne');
     if (!compares && !isWord(arg, 'nx') && !isWord(arg, 'xx')) return [];

@@ -174,15 +174,7 @@ export const DB_ARGS_NAMES = ['none', 'select', 'swapdb', 'move', 'copy'] as con
 export type DbArgsName = Exclude<(typeof DB_ARGS_NAMES)[number], 'none'>;
 
 export type ArgumentType =
-  | 'string'
-  | 'integer'
-  | 'double'
-  | 'key'
-  | 'pattern'
-  | 'unix-time'
-  | 'pure-token'
-  | 'oneof'
-  | 'block';
+  'string' | 'integer' | 'double' | 'key' | 'pattern' | 'unix-time' | 'pure-token' | 'oneof' | 'block';
 
 export interface Argument {
   readonly name: string;

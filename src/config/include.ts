@@ -44,7 +44,7 @@ function bracket(text: string): { source: string; length: number } | null {
 
 function toRegExp(part: string): RegExp | null {
   let source = '';
-  for (let at = 0; at < part.length; ) {
+  for (let at = 0; at < part.length;) {
     const c = part[at]!;
     const range = c === '[' ? bracket(part.slice(at)) : null;
     if (range) {

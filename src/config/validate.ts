@@ -118,7 +118,7 @@ export function hashSeed(value: string): Verdict {
  */
 export function expandTitle(template: string, variables: Readonly<Record<string, string>>): string | null {
   let out = '';
-  for (let at = 0; at < template.length; ) {
+  for (let at = 0; at < template.length;) {
     const open = template.indexOf('{', at);
     if (open < 0) {
       out += template.slice(at);

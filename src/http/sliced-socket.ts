@@ -13,7 +13,7 @@ export function sliceInput(socket: Socket): void {
   socket.push = (chunk: Buffer | null): boolean => {
     if (chunk === null || chunk.length <= SLICE_BYTES) return push(chunk);
     let wantsMore = false;
-    for (let at = 0; at < chunk.length && !socket.destroyed; ) {
+    for (let at = 0; at < chunk.length && !socket.destroyed;) {
       // No request is complete before a line ends, so a body without line breaks stays whole.
       const end = chunk.indexOf(LF, at + SLICE_BYTES) + 1 || chunk.length;
       wantsMore = push(chunk.subarray(at, end));

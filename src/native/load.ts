@@ -30,7 +30,7 @@ function explain(root: string, found: string | null, cause: unknown): AddonError
         `${root}/prebuilds/${process.platform}-${process.arch}/*.node`
       : `Kvasir's native addon cannot be loaded on this machine (${machine}).\nTried: ${found}\nReason: ${reason}`;
   return new AddonError(
-    `${text}\nCompile it with this command, which takes a C++20 compiler (in a checkout: "npm run build"):\n  node ${JSON.stringify(`${root}/scripts/install.mjs`)}`,
+    `${text}\nCompile it with this command, which takes a C++23 compiler (in a checkout: "npm run build"):\n  node ${JSON.stringify(`${root}/scripts/install.mjs`)}`,
     { cause },
   );
 }

@@ -3,13 +3,7 @@ import type { ClientId, Setter } from './types.js';
 
 /** native/core/state/replication/replica_link.h describes the stages. @cpp ReplicaStage */
 export type ReplicaStage =
-  | 'none'
-  | 'wait-save'
-  | 'saving'
-  | 'sending'
-  | 'online'
-  | 'transmitted'
-  | 'bg-transfer';
+  'none' | 'wait-save' | 'saving' | 'sending' | 'online' | 'transmitted' | 'bg-transfer';
 
 /** @cpp PauseReason */
 export type PauseReason = 'failover' | 'shutdown' | 'client';

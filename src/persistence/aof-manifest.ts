@@ -36,7 +36,7 @@ const INVALID = 'Invalid AOF manifest file format';
 
 /** Splits the bytes as `fgets` would: at each line end, or after LINE_MAX bytes. */
 function* pieces(bytes: string): Generator<string> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const newline = bytes.indexOf('\n', at);
     const end = Math.min(newline < 0 ? bytes.length : newline + 1, at + LINE_MAX);
     yield bytes.slice(at, end);

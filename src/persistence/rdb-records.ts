@@ -26,7 +26,7 @@ export async function* readRdb(input: ByteInput, payloads: boolean): AsyncGenera
   const reader = addon.createRdbReader(payloads);
   try {
     let bytes: Buffer = END;
-    for (let resume = false; ; ) {
+    for (let resume = false; ;) {
       if (!resume) bytes = (await input.read()) ?? END;
       const chunk: RdbChunk = resume ? addon.resumeRdb(reader) : addon.pushRdb(reader, bytes);
       const { records, done, error, surplus } = chunk;
@@ -74,7 +74,7 @@ export async function* readOpenRdbFile(file: FileHandle, payloads: boolean): Asy
 
 /** From the start of the file, whatever other readers do with its handle. */
 export async function* readChunks(file: FileHandle): AsyncGenerator<Buffer, undefined> {
-  for (let position = 0; ; ) {
+  for (let position = 0; ;) {
     const { buffer, bytesRead } = await file.read({ buffer: Buffer.allocUnsafe(FILE_CHUNK_BYTES), position });
     if (bytesRead === 0) return;
     position += bytesRead;

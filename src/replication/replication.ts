@@ -30,8 +30,7 @@ import type { Position, PrimaryNode } from './replica-types.js';
 
 /** A node of a group that follows no primary, and is none itself. A copy does not name its original's primary. */
 export type Standby =
-  | { readonly kind: 'waiting' | 'copy' }
-  | { readonly kind: 'witness'; readonly group: string };
+  { readonly kind: 'waiting' | 'copy' } | { readonly kind: 'witness'; readonly group: string };
 
 export interface ReplicationDependencies {
   config: Config;

@@ -39,7 +39,7 @@ export class Definitions {
 
   /** Gives the newest definitions to all owners of slots, to this node, and to `other`. */
   async synchronize(other?: ClusterNode): Promise<Agreement> {
-    for (const attempts = new Attempts(this.links.patienceMs); ; ) {
+    for (const attempts = new Attempts(this.links.patienceMs); ;) {
       const shares = await this.#shards.versions();
       const newest = shares.reduce((a, b) => (b.content > a.content ? b : a));
       const version = newest.content;
@@ -60,7 +60,7 @@ export class Definitions {
    * false for the definitions that the command would have changed.
    */
   async change(command: readonly string[], isAuthorized: () => boolean): Promise<boolean> {
-    for (const attempts = new Attempts(this.links.patienceMs); ; ) {
+    for (const attempts = new Attempts(this.links.patienceMs); ;) {
       // It is found before the versions are read, so these include every change that a former one has decided.
       const decider = (await this.#shards.versions([[0, 0]]))[0]!.node;
       const { version, owners } = await this.synchronize();

@@ -11,7 +11,7 @@ export const encodeString = (text: string): string => encodeNumber(text.length) 
 
 export function decodeStrings(bytes: string): string[] {
   const strings: string[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     let length = 0;
     for (let weight = 1, byte = 0x80; byte >= 0x80; weight *= 0x80) {
       byte = bytes.charCodeAt(at++);

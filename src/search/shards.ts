@@ -59,7 +59,7 @@ export class Shards {
 
   /** The parts of a query, in the order of their slots. */
   async parts(digest: string, command: readonly string[]): Promise<Share[]> {
-    for (const attempts = new Attempts(this.links.patienceMs); ; ) {
+    for (const attempts = new Attempts(this.links.patienceMs); ;) {
       this.#bytes = 0;
       const shares = await this.#fromOwners(ALL_SLOTS, 'PART', [digest, ...command]);
       const open = shares.flatMap((share) => share.open);
@@ -85,7 +85,7 @@ export class Shards {
   ): Promise<Share[]> {
     const shares: Share[] = [];
     const attempts = new Attempts(this.links.patienceMs);
-    for (let missing = wanted; ; ) {
+    for (let missing = wanted; ;) {
       const refused = await Promise.all(
         [...this.#byOwner(missing)].map(async ([node, slots]) => {
           const share = await this.#ask(node, operation, slots, rest).catch((error: unknown) => {
@@ -125,7 +125,7 @@ export class Shards {
     const { table } = this.view();
     const byOwner = new Map<ClusterNode, SlotRange[]>();
     for (const [start, end] of slots) {
-      for (let first = start; first <= end; ) {
+      for (let first = start; first <= end;) {
         const owner = table.owner(first);
         if (owner === null || owner.failed)
           throw new ReplyError(`CLUSTERDOWN Hash slot ${first} is not served`);
@@ -190,7 +190,7 @@ function without(slots: readonly SlotRange[], taken: readonly SlotRange[]): Slot
   const left: SlotRange[] = [];
   let at = 0;
   for (const [start, end] of slots) {
-    for (let first = start; first <= end; ) {
+    for (let first = start; first <= end;) {
       while (at < taken.length && !(taken[at]![1] >= first)) at++;
       const [from, to] = taken[at] ?? [SLOTS, SLOTS];
       if (from > first) left.push([first, Math.min(end, from - 1)]);

@@ -238,7 +238,7 @@ export class Transfer {
     const { source, report } = this;
     const rules: CompactionRule[][] = [];
     for await (const records of source.records()) {
-      for (let left = records; left.length > 0; ) {
+      for (let left = records; left.length > 0;) {
         const count = await this.#reserve(left);
         advance(await writer.write(left.slice(0, count)));
         await this.#requireNoEvictions();

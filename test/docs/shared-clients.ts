@@ -95,7 +95,7 @@ runner.describe('shared clients', () => {
   };
 
   const left = [...Object.entries(scenarios), ...Object.entries(scenarios)];
-  for (let state = Number(process.env.SEED); left.length > 0; ) {
+  for (let state = Number(process.env.SEED); left.length > 0;) {
     state = (state * 48_271) % 2_147_483_647;
     runner.test(...left.splice(state % left.length, 1)[0]!);
   }

@@ -24,9 +24,7 @@ export interface Confirmed {
 }
 
 export type WriteAnswer =
-  | Confirmed
-  | { readonly type: 'moved'; readonly to: string }
-  | { readonly type: 'down' };
+  Confirmed | { readonly type: 'moved'; readonly to: string } | { readonly type: 'down' };
 
 export interface Write {
   readonly slot: number;

@@ -124,7 +124,7 @@ if (mode === 'wave') {
     if (++used < target) return;
     for (const each of clients) each.drop();
   };
-  for (let opened = 0; opened < target; ) {
+  for (let opened = 0; opened < target;) {
     for (let i = 0; i < 100 && opened < target; i++, opened++) {
       const client = new Client((refused) => {
         gone(refused);

@@ -22,15 +22,7 @@ import { fileURLToPath } from 'node:url';
 
 /** `sync` is fsync and fdatasync of a file, `write-back` a sync_file_range that waits, `read` a pread, `create` an open that may create a file. */
 export type DiskOperation =
-  | 'sync'
-  | 'write-back'
-  | 'directory-sync'
-  | 'write'
-  | 'read'
-  | 'truncate'
-  | 'create'
-  | 'rename'
-  | 'unlink';
+  'sync' | 'write-back' | 'directory-sync' | 'write' | 'read' | 'truncate' | 'create' | 'rename' | 'unlink';
 
 /** By path, the offset of the first zero-filled range that a failed sync has left in the file. */
 export type Gaps = Map<string, number>;

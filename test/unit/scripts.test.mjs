@@ -128,10 +128,10 @@ describe('up-to-date checks', () => {
     expect(dependenciesAreFresh(dir)).toBe(false);
   });
 
-  test('a Node older than 20.17 is rejected', () => {
-    expect(() => checkNodeVersion('20.16.9')).toThrow(/needs Node 20\.17/);
-    expect(() => checkNodeVersion('18.20.0')).toThrow('needs Node 20.17');
-    for (const version of ['20.17.0', '22.0.0', process.versions.node]) checkNodeVersion(version);
+  test('a Node older than 26 is rejected', () => {
+    expect(() => checkNodeVersion('25.9.0')).toThrow('needs Node 26');
+    expect(() => checkNodeVersion('20.17.0')).toThrow('needs Node 26');
+    for (const version of ['26.0.0', '27.1.0', process.versions.node]) checkNodeVersion(version);
   });
 });
 
@@ -234,7 +234,7 @@ describe('symbol versions', () => {
          return strlen(s);
        }`,
     );
-    execFileSync('c++', ['-shared', '-fPIC', '-O0', '-std=c++20', '-o', library, source]);
+    execFileSync('c++', ['-shared', '-fPIC', '-O0', '-std=c++23', '-o', library, source]);
     const file = readFileSync(library);
     const versionOf = (name) => neededVersions(file).find(({ symbol }) => symbol === name)?.version;
     const wait = '_ZNSt18condition_variable4waitERSt11unique_lockISt5mutexE';

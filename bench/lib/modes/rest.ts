@@ -112,7 +112,7 @@ async function measure(
       samples: [] as Sample[],
     }));
     for (const server of servers)
-      for (let sent = 0; sent < WARMUP_REQUESTS; ) sent += (await sample(server, row, 1)).rate;
+      for (let sent = 0; sent < WARMUP_REQUESTS;) sent += (await sample(server, row, 1)).rate;
     for (let round = 0; round < rounds; round++)
       for (const server of round % 2 === 0 ? servers : servers.toReversed())
         server.samples.push(await sample(server, row, seconds));

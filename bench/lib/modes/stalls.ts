@@ -87,7 +87,7 @@ async function measure(server: BenchServer, commands: readonly string[][]): Prom
   const began = performance.now();
   socket.write([...commands, ['ECHO', END]].map(encode).join(''));
   do {
-    for (const until = performance.now() + POLL_MS; commandMs === 0 || performance.now() < until; ) {
+    for (const until = performance.now() + POLL_MS; commandMs === 0 || performance.now() < until;) {
       const sent = performance.now();
       await server.client.command('PING');
       longestPingMs = Math.max(longestPingMs, performance.now() - sent);
@@ -102,7 +102,7 @@ async function measure(server: BenchServer, commands: readonly string[][]): Prom
  */
 async function waitUntilIdle(server: BenchServer): Promise<void> {
   while (await isBusy(server)) await sleep(POLL_MS);
-  for (let before = Number.NEGATIVE_INFINITY; server.usage().cpuUs - before > IDLE.cpuUs; ) {
+  for (let before = Number.NEGATIVE_INFINITY; server.usage().cpuUs - before > IDLE.cpuUs;) {
     before = server.usage().cpuUs;
     await sleep(IDLE.periodMs);
   }

@@ -157,7 +157,7 @@ function receive(server: BenchServer): Promise<void> {
     let tail = Buffer.alloc(0);
     socket.on('error', reject);
     socket.on('close', () => reject(new Error('the full sync was broken off')));
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer<ArrayBuffer>) => {
       if (mark === null) {
         head = Buffer.concat([head, chunk]);
         const at = head.indexOf('$EOF:');

@@ -17,7 +17,7 @@ function findOrBuild(root: string, name: string, folder: string): string {
   const compiler = process.env.CXX ?? 'c++';
   const units = files.filter((f) => f.endsWith('.cc')).map((f) => join(sources, f));
   const fresh = `${target}.${process.pid}`;
-  const out = spawnSync(compiler, ['-std=c++20', '-O2', '-o', fresh, ...units], { encoding: 'utf8' });
+  const out = spawnSync(compiler, ['-std=c++23', '-O2', '-o', fresh, ...units], { encoding: 'utf8' });
   if (out.error || out.status !== 0) {
     throw new Error(`compiling ${name} with ${compiler}: ${out.error?.message ?? out.stderr}`);
   }

@@ -38,7 +38,8 @@ namespace kvasir::js {
 // A number in a result. It converts from any arithmetic type, also inside braces.
 struct Number {
   template <class T>
-  requires std::is_arithmetic_v<T> Number(T number) : value(static_cast<double>(number)) {}
+    requires std::is_arithmetic_v<T>
+  Number(T number) : value(static_cast<double>(number)) {}
   double value;
 };
 

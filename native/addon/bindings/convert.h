@@ -39,8 +39,7 @@ T from_js(const Napi::Value& value) {
   } else if constexpr (kIsInstance<T, std::tuple>) {
     return [&]<uint32_t... kIndex>(std::integer_sequence<uint32_t, kIndex...>) {
       return T{from_js<std::tuple_element_t<kIndex, T>>(value.As<Napi::Array>().Get(kIndex))...};
-    }
-    (std::make_integer_sequence<uint32_t, std::tuple_size_v<T>>());
+    }(std::make_integer_sequence<uint32_t, std::tuple_size_v<T>>());
   } else {
     return value.As<T>();
   }

@@ -45,7 +45,7 @@ bool FilesBinding::is_file_unused(const std::string& path) {
   if (fd < 0) return false;
   // FUSE grants leases without asking the other machines that mount the file system.
   constexpr int kFuseMagic = 0x65735546;
-  struct statfs system {};
+  struct statfs system{};
   // Only the sole opener of a file gets a write lease. Another open() then signals the holder. The default
   // SIGIO would end the process, whereas SIGURG is ignored.
   const bool unused = fstatfs(fd, &system) == 0 && system.f_type != kFuseMagic &&

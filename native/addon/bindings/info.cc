@@ -246,8 +246,7 @@ std::string InfoBinding::errors() {
   for (const auto& [code, count] : core.counters.errors.counts()) {
     // Scripts choose their own error codes, which must not break the structure of INFO.
     std::string name(code);
-    std::ranges::replace_if(
-        name, [](char c) { return c == '#' || c == ':' || c == '\r' || c == '\n'; }, '_');
+    std::ranges::replace_if(name, [](char c) { return c == '#' || c == ':' || c == '\r' || c == '\n'; }, '_');
     text.append("errorstat_", name, ":count=", count, "\r\n");
   }
   return text.take();

@@ -498,9 +498,7 @@ bool Snapshots::measure_retained() {
 }
 
 void Snapshots::sweep(uint64_t until_us) {
-  if (scan_dict(
-          abandoned_.front(), until_us, [](Entry*) {}, [] { return false; }))
-    abandoned_.pop_front();
+  if (scan_dict(abandoned_.front(), until_us, [](Entry*) {}, [] { return false; })) abandoned_.pop_front();
   update_active();
 }
 

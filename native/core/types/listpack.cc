@@ -266,7 +266,8 @@ Listpack::Pos ListpackView::find(Pos from, const ListpackNeedle& needle, unsigne
     p = looked_at.behind(p);
     if (skip == 0 || *p == kEnd) continue;
     p = passed.behind(p);
-    for (unsigned left = skip; left > 1 && *p != kEnd; left--) [[unlikely]] p = passed.behind(p);
+    for (unsigned left = skip; left > 1 && *p != kEnd; left--) [[unlikely]]
+      p = passed.behind(p);
   }
   return kNone;
 }

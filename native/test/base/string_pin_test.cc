@@ -98,7 +98,7 @@ TEST(data_stays_in_memory_if_it_cannot_be_spilled) {
 }
 
 TEST(spill_files_leave_room_for_the_rest_of_the_data_set) {
-  struct statvfs disk {};
+  struct statvfs disk{};
   CHECK_EQ(statvfs("/tmp", &disk), 0);
   const size_t data_set = 2 * disk.f_bavail * disk.f_frsize;
   MemoryAccount::current().compression.plain_bytes += static_cast<int64_t>(data_set);

@@ -14,32 +14,29 @@ constexpr bool kPointsToConst = std::is_const_v<std::remove_pointer_t<std::remov
 #define ASSERT_READ_ONLY(pointer) static_assert(kPointsToConst<decltype(pointer)>)
 
 template <class D>
-concept GivesWritableEntries = requires(D& db, KeyRef k) {
-  db.find_slot(k);
-}
-|| requires(D& db, KeyRef k) { db.insert_expiring(k, nullptr); }
-|| requires(D& db, KeyRef k) { db.erase_expiring(k); }
-|| requires(D& db) { db.mutable_slot(0); }
-|| requires(D& db) { db.slot_for_insert(0); }
-|| requires(D& db, KeyRef k) { db.find_or_prepare(k, nullptr); }
-|| requires(D& db, KeyRef k) { db.slot(0)->keys.find_slot(k.key, k.hash); };
+concept GivesWritableEntries =
+    requires(D& db, KeyRef k) { db.find_slot(k); } ||
+    requires(D& db, KeyRef k) { db.insert_expiring(k, nullptr); } ||
+    requires(D& db, KeyRef k) { db.erase_expiring(k); } || requires(D& db) { db.mutable_slot(0); } ||
+    requires(D& db) { db.slot_for_insert(0); } ||
+    requires(D& db, KeyRef k) { db.find_or_prepare(k, nullptr); } ||
+    requires(D& db, KeyRef k) { db.slot(0)->keys.find_slot(k.key, k.hash); };
 static_assert(!GivesWritableEntries<Database>);
 
 // Only KeyWriter and KeyspaceLoader can change a key, count a change or announce one.
 template <class K>
 constexpr bool has_public_mutator() {
-  return requires(K & ks, Database & db, KeyRef k) { ks.find_or_prepare(db, k, nullptr); }
-  || requires(K & ks, Database & db, KeyRef k) { ks.add(db, k, EntryInsertPoint(), nullptr); }
-  || requires(K & ks, Database & db, KeyRef k) { ks.load(db, k, nullptr); }
-  || requires(K & ks, Database & db, KeyRef k) { ks.replace(db, k, EntrySlot(), nullptr); }
-  || requires(K & ks, Database & db, KeyRef k) { ks.remove(db, k, false); }
-  || requires(K & ks, Database & db, KeyRef k) { ks.take(db, k, EntrySlot()); }
-  || requires(K & ks, Database & db, KeyRef k) { ks.set_expire(db, k, EntrySlot(), 0); }
-  || requires(K & ks, Database & db, KeyRef k) { ks.delete_expired(db, k); }
-  || requires(K & ks, Database & db, KeyRef k) { ks.notify(0, "", k.key, db); }
-  || requires(K & ks) { ks.empty_databases(0, false); }
-  || requires(K & ks) { ks.exchange(ks); }
-  || requires(K & ks) { ks.count_changes(1); };
+  return requires(K& ks, Database& db, KeyRef k) { ks.find_or_prepare(db, k, nullptr); } ||
+         requires(K& ks, Database& db, KeyRef k) { ks.add(db, k, EntryInsertPoint(), nullptr); } ||
+         requires(K& ks, Database& db, KeyRef k) { ks.load(db, k, nullptr); } ||
+         requires(K& ks, Database& db, KeyRef k) { ks.replace(db, k, EntrySlot(), nullptr); } ||
+         requires(K& ks, Database& db, KeyRef k) { ks.remove(db, k, false); } ||
+         requires(K& ks, Database& db, KeyRef k) { ks.take(db, k, EntrySlot()); } ||
+         requires(K& ks, Database& db, KeyRef k) { ks.set_expire(db, k, EntrySlot(), 0); } ||
+         requires(K& ks, Database& db, KeyRef k) { ks.delete_expired(db, k); } ||
+         requires(K& ks, Database& db, KeyRef k) { ks.notify(0, "", k.key, db); } ||
+         requires(K& ks) { ks.empty_databases(0, false); } || requires(K& ks) { ks.exchange(ks); } ||
+         requires(K& ks) { ks.count_changes(1); };
 }
 static_assert(!has_public_mutator<Keyspace>());
 

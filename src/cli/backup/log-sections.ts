@@ -34,7 +34,7 @@ export async function* writeSections(
 function writeAt(path: string, position: number, bytes: Buffer): number {
   const fd = openSync(path, 'r+');
   try {
-    for (let at = 0; at < bytes.length; ) at += writeSync(fd, bytes, at, bytes.length - at, position + at);
+    for (let at = 0; at < bytes.length;) at += writeSync(fd, bytes, at, bytes.length - at, position + at);
   } finally {
     closeSync(fd);
   }

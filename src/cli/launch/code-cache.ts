@@ -5,7 +5,6 @@
  * V8's tag of version, flags and CPU features. V8 checks neither the source nor the bytes, so the file starts with a CRC-32 of
  * both. A stale, damaged or half-written file is therefore ignored and written again, and concurrent starts need no lock.
  */
-/// <reference lib="es2024.arraybuffer" />
 import { isAscii } from 'node:buffer';
 import {
   closeSync,
@@ -32,8 +31,7 @@ export interface CachedScript {
 
 /** @param use Separates the caches of runs that need different functions of the script. */
 export function compileCached(file: string, use: string): CachedScript {
-  // Node 21 and the first releases of 22 have no crc32.
-  if (crc32 === undefined || 'bun' in process.versions || 'deno' in process.versions)
+  if ('bun' in process.versions || 'deno' in process.versions)
     return { script: new Script(readFileSync(file, 'utf8'), { filename: file }), saveCache: () => {} };
 
   // Node keeps a long latin1 string outside the heap, without decoding it.

@@ -150,7 +150,7 @@ export function adjustOpenFilesLimit(
   // maxclients may ask for billions while clients wait.
   let error = '';
   let granted = Math.ceil((wanted - soft) / 16);
-  for (let refused = -1; refused + 1 < granted; ) {
+  for (let refused = -1; refused + 1 < granted;) {
     const steps = refused === -1 ? 0 : Math.floor((refused + granted) / 2);
     const failure = raise(wanted - 16 * steps);
     if (failure === '') {

@@ -85,7 +85,7 @@ export class BatchShell {
 
   async scan(pattern: string, count: number, intervalMs: number): Promise<boolean> {
     const connection = await this.#session.connect();
-    for (let cursor = '0'; ; ) {
+    for (let cursor = '0'; ;) {
       const [next, keys] = itemsOf(
         await connection.ask(['SCAN', cursor, 'MATCH', pattern, 'COUNT', count], 0),
       );

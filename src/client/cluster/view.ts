@@ -50,7 +50,7 @@ export class ClusterView {
     // A removed node keeps its ID, and may have joined another cluster. So the search goes on only through nodes that
     // know one of ours. Without that, a node is a member only if the seed lists it and it has no other cluster's slot map.
     const peers = new Set([first.id]);
-    for (let sources = [first]; sources.length > 0; ) {
+    for (let sources = [first]; sources.length > 0;) {
       const lines = unknownTo(sources).filter(({ id }) => !reasons.has(id));
       const opened = await Promise.all(lines.map((line) => connectMember(line, access, byHostname)));
       const isSeedList = sources[0] === first;

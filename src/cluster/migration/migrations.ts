@@ -114,7 +114,7 @@ export class Migrations {
     const refusal = this.#refusal();
     if (refusal !== null) return refusal;
     const orders: Order[] = [];
-    for (let at = 2; at < args.length; ) {
+    for (let at = 2; at < args.length;) {
       const order = this.#parseOrder(
         args,
         at,
@@ -197,7 +197,7 @@ export class Migrations {
     let name: string | null = null;
     let source: string | null = null;
     let slots: { ranges: SlotRange[]; owner: string } | null = null;
-    for (let at = 3; at < args.length; ) {
+    for (let at = 3; at < args.length;) {
       const word = args[at]!.toLowerCase();
       const value = args[at + 1];
       if (word === 'source') {

@@ -307,7 +307,7 @@ export class NodeTable {
 
   /** A null `node` unassigns the slots. */
   setOwners(first: number, last: number, node: ClusterNode | null): void {
-    for (let from = first; from <= last; ) {
+    for (let from = first; from <= last;) {
       const to = this.endOfRun(from, last);
       this.owner(from)?.slots.deleteRange(from, to);
       from = to + 1;

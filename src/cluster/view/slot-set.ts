@@ -123,7 +123,7 @@ export class SlotSet implements Iterable<number> {
   /** The index of the first range that ends at `slot` or later. */
   #search(slot: number): number {
     let low = 0;
-    for (let high = this.#ranges.length; low < high; ) {
+    for (let high = this.#ranges.length; low < high;) {
       const middle = (low + high) >> 1;
       if (this.#ranges[middle]![1] < slot) low = middle + 1;
       else high = middle;

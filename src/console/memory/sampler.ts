@@ -37,7 +37,7 @@ async function* sampleNode(
   let isFromStart = cursor === '';
   // A scan that should be complete still has a limit, because keys can be added meanwhile.
   const limit = partial ? quota : 2 * quota;
-  for (let measured = 0; cursor !== null && measured < limit; ) {
+  for (let measured = 0; cursor !== null && measured < limit;) {
     const { keys, next }: SamplePage = await call('sample', {
       node: sample.node,
       db,

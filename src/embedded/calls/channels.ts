@@ -1,5 +1,5 @@
 /** The two ways in which the requests of call() reach a server: its pipe, or a socket pair for a worker or a Keyv store. */
-import { Socket, type SocketConstructorOpts } from 'node:net';
+import { Socket } from 'node:net';
 import { useRealTicks } from '../../base/real-ticks.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { type NativeServer, openAddon } from '../../native/addon.js';
@@ -49,14 +49,15 @@ export class SocketChannel implements Channel {
       this.#isOpen = false;
       onNews();
     };
-    const onRead = (size: number, buffer: Uint8Array): void => {
+    const onRead = (size: number, buffer: Uint8Array): boolean => {
       this.#replies.push(buffer.subarray(0, size));
       onNews();
+      return true;
     };
     descriptor.then(
       (fd) => {
         const options = { fd, onread: { buffer: Buffer.allocUnsafe(BUFFER_BYTES), callback: onRead } };
-        this.#socket = useRealTicks(new Socket(options as SocketConstructorOpts)).unref();
+        this.#socket = useRealTicks(new Socket(options)).unref();
         // 'close' follows an error.
         this.#socket.on('error', () => {}).on('close', onClose);
         if (this.#isOpen) this.#flush();

@@ -177,7 +177,7 @@ export class LocalClient {
       else this.#held.push(noteTarget);
     };
     noteTarget();
-    for (let idle = 0; !this.#closed && this.#received < target && idle < DRAIN_IDLE_POLLS; ) {
+    for (let idle = 0; !this.#closed && this.#received < target && idle < DRAIN_IDLE_POLLS;) {
       const before = this.#received;
       await sleep(DRAIN_POLL_MS);
       idle = this.#received === before ? idle + 1 : 0;

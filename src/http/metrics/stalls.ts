@@ -37,7 +37,7 @@ export class StallMonitor {
   #countAbove(ns: number, known: number): number {
     const { count } = this.#intervals;
     let found = known;
-    for (let step = 1; step >= 1; ) {
+    for (let step = 1; step >= 1;) {
       const rank = count - (found + step) + 1;
       const above = rank >= 1 && this.#intervals.percentile((100 * rank) / count) > ns;
       if (above) found += step;

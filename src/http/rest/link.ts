@@ -73,7 +73,7 @@ export class Link {
   }
 
   #read(chunk: Buffer): void {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const receiver = this.#receivers[0];
       if (receiver === undefined) {
         this.close();

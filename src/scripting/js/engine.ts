@@ -77,7 +77,7 @@ export class JsEngine {
     setFlagsFromString(`--regexp-backtracks-before-fallback=${MAX_BACKTRACKS}`);
     setFlagsFromString('--enable-experimental-regexp-engine-on-excessive-backtracks');
     // The memory checks do not stop this path, which can write gigabytes.
-    if (Number.parseInt(process.versions.node, 10) >= 25) setFlagsFromString('--no-json-stringify-fast-path');
+    setFlagsFromString('--no-json-stringify-fast-path');
     const { textOf, bytesOf } = openAddon();
     try {
       return this.supervision

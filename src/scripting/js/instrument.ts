@@ -224,10 +224,7 @@ class Instrumenter {
 }
 
 type AsyncFunction =
-  | ArrowFunctionExpression
-  | FunctionDeclaration
-  | AnonymousFunctionDeclaration
-  | FunctionExpression;
+  ArrowFunctionExpression | FunctionDeclaration | AnonymousFunctionDeclaration | FunctionExpression;
 type AsyncMethod = MethodDefinition | Property;
 
 function isAsyncMethod(node: AnyNode): node is AsyncMethod {

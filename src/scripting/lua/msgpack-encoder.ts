@@ -72,7 +72,7 @@ function writeTable(out: LongText, table: LuaTable, depth: number): void {
   const count = table.count();
   const isArray = table.placeFrom(1) < 0 && table.maxNumericKey() === count;
   out.add(header(isArray ? ARRAY : MAP, count));
-  for (const entry = new TableIteration(table); entry.advance(); ) {
+  for (const entry = new TableIteration(table); entry.advance();) {
     if (!isArray) write(out, entry.key, depth);
     write(out, entry.value, depth);
   }

@@ -154,7 +154,7 @@ export class ResultWriter {
   #members(out: LongText, table: LuaTable, depth: number, map: boolean): void {
     const count = table.count();
     out.add(this.resp === 3 ? `${map ? '%' : '~'}${count}\r\n` : `*${map ? count * 2 : count}\r\n`);
-    for (const entry = new TableIteration(table); entry.advance(); ) {
+    for (const entry = new TableIteration(table); entry.advance();) {
       this.#append(out, entry.key, depth + 1);
       if (map) this.#append(out, entry.value, depth + 1);
     }

@@ -50,7 +50,7 @@ async function awaitReplicas(
 ): Promise<boolean> {
   const goal = Number((await readReplication(primary)).master_repl_offset);
   let farthest = probes.length * NO_OFFSET;
-  for (let deadline = new Deadline(patienceMs); !deadline.hasPassed; ) {
+  for (let deadline = new Deadline(patienceMs); !deadline.hasPassed;) {
     const info = await readReplication(primary);
     if (replicationId === undefined || info.master_replid !== replicationId) return false;
     const offsets = probes.map((probe) => Math.min(probe(info), goal));

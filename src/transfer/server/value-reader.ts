@@ -39,7 +39,7 @@ export class ValueReader {
       (bytes) => bytes ?? LEAST_BATCH_BYTES,
     );
     const states: KeyState[] = [];
-    for (let start = 0; start < names.length; ) {
+    for (let start = 0; start < names.length;) {
       let [end, bytes] = [start + 1, sizes[start]!];
       while (end < names.length && bytes + sizes[end]! <= this.batchBytes) bytes += sizes[end++]!;
       states.push(...(await this.#readAtOnce(names.slice(start, end))));

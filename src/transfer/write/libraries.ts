@@ -25,7 +25,7 @@ export class LibraryWriter {
 
   /** A flush may have made room, and a function that has moved to another library is in the way until that one is written. */
   async retryRefused(): Promise<void> {
-    for (let before = Infinity; this.refusals.size < before; ) {
+    for (let before = Infinity; this.refusals.size < before;) {
       before = this.refusals.size;
       for (const library of [...this.refusals.keys()]) await this.#copy(library);
     }

@@ -70,7 +70,7 @@ test.each(['FLUSHALL, SET between 1, FLUSHALL', 'FLUSHDB, SELECT 0, FLUSHDB'])(
   async (flushes) => {
     const store = new TestStore();
     const { client, address } = await startServer(store.options);
-    for (let isOneSecond = false; !isOneSecond; ) {
+    for (let isOneSecond = false; !isOneSecond;) {
       await backedUp(client);
       const replies = await run(client, `TIME, SELECT 0, SET k 0, SELECT 1, SET k 1, ${flushes}, TIME`);
       isOneSecond = (replies[0] as string[])[0] === (replies.at(-1) as string[])[0];

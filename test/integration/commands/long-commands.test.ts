@@ -475,7 +475,7 @@ test('concurrent long commands equal a serial run, and so do a replica and the f
     }),
   );
   // MONITOR gives the order in which the commands took effect.
-  for (let left = 5 * steps; left > 0; ) {
+  for (let left = 5 * steps; left > 0;) {
     const port = /^[\d.]+ \[\d+ 127\.0\.0\.1:(\d+)\]/.exec(String(await monitor.readReply()))?.[1];
     const next = histories.get(Number(port))?.shift();
     if (next === undefined) continue;

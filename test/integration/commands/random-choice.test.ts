@@ -20,7 +20,7 @@ test.each([
   const { client } = await startServer('Kvasir');
   await client.send(...fill);
   let left = names.length;
-  for (let cursor = '0'; left > 400; ) {
+  for (let cursor = '0'; left > 400;) {
     const [next, found] = (await client.send(...scan, cursor, 'COUNT', 50)) as [string, string[]];
     left -= Number(await client.send(...remove, 'missing', ...found));
     cursor = next;

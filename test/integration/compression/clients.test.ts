@@ -158,7 +158,7 @@ describe.skipIf(!CAN_COMPRESS)('with compression', () => {
     // It keeps about 20 MB of replies unread, of which under 3 MB are copies.
     reader.write(Buffer.concat(times(17, () => pair)));
     reader.socket.removeAllListeners('data');
-    for (let pairs = 0, bytes = 0; pairs < 120 && !reader.socket.readableEnded; ) {
+    for (let pairs = 0, bytes = 0; pairs < 120 && !reader.socket.readableEnded;) {
       bytes += reader.socket.read()?.length ?? 0;
       for (; bytes >= MB + 150_000; bytes -= MB + 150_000, pairs++) reader.write(pair);
       expect(await figure(client, 'evicted_clients')).toBe(0);

@@ -148,7 +148,7 @@ describe('requests', () => {
       }
     }
     const pieces = [];
-    for (let at = 0; at < stream.length; ) {
+    for (let at = 0; at < stream.length;) {
       const cut = [7, 1000, 16_384 + 40, 70_000, 300_000][random(5)] as number;
       pieces.push(stream.slice(at, at + 1 + random(cut)));
       at += (pieces.at(-1) as string).length;

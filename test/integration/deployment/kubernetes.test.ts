@@ -63,7 +63,7 @@ class Application {
     const { cluster } = this;
     const running = [...cluster.endpoints];
     try {
-      for (let ordinal = running[Math.floor(Math.random() * running.length)]!; ; ) {
+      for (let ordinal = running[Math.floor(Math.random() * running.length)]!; ;) {
         if (!this.#clients.has(tag)) this.#clients.set(tag, await cluster.connect(ordinal));
         const reply = await this.#clients.get(tag)!.send(...args);
         if (!(reply instanceof RespError)) return reply;

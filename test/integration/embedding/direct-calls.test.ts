@@ -201,7 +201,7 @@ describe('callSync()', () => {
     for (const key of ['a', 'b']) server.callSync('RPUSH', key, 'job');
     expect(server.callSync('EXISTS', 'a', 'b')).toBe(0);
     // Long enough for the cron to run.
-    for (const until = Date.now() + 150; Date.now() < until; ) expect(server.callSync('GET', 'n')).toBeNull();
+    for (const until = Date.now() + 150; Date.now() < until;) expect(server.callSync('GET', 'n')).toBeNull();
     await Promise.all([pipelines, writer.readReply()]);
     expect(server.callSync('GET', 'n')).toBe('3');
   });
@@ -225,7 +225,7 @@ describe('callSync()', () => {
       });
     }).then(() => {
       const seen = new Set();
-      for (const until = performance.now() + 150; performance.now() < until; )
+      for (const until = performance.now() + 150; performance.now() < until;)
         seen.add(second.callSync('GET', 'k'));
       return [...seen];
     });
@@ -247,7 +247,7 @@ describe('callSync()', () => {
     const server = await startEmbedded({ dir: temporaryDir(), appendonly: false });
     server.callSync('SET', 'k', 'v');
     server.callSync('BGSAVE');
-    for (const until = performance.now() + 300; performance.now() < until; )
+    for (const until = performance.now() + 300; performance.now() < until;)
       expect(() => server.callSync('LPOP', 'k')).toThrow(ReplyError);
     await expect.poll(() => server.callSync('INFO', 'persistence')).toContain('rdb_bgsave_in_progress:0');
   });
@@ -290,7 +290,7 @@ describe('callSync()', () => {
     const file = join(dir, 'appendonlydir/dump.rdb.aof.1.incr.aof');
     let unwritten = 0;
     // An fsync starts once a second.
-    for (let size = 0, until = performance.now() + 1200; performance.now() < until; ) {
+    for (let size = 0, until = performance.now() + 1200; performance.now() < until;) {
       server.callSync('INCR', 'n');
       const before = size;
       size = statSync(file).size;

@@ -12,7 +12,7 @@ export function longestOutage(
   let replies: { answered: boolean }[] = [];
   let servedAt = clock.now;
   let longest = 0;
-  for (const end = clock.now + ms; clock.now < end; ) {
+  for (const end = clock.now + ms; clock.now < end;) {
     for (const host of simulation.hosts)
       if (host.process?.serves(slot)) replies.push(ledger.send(host, slot, kind));
     simulation.run(10);

@@ -323,7 +323,7 @@ describe('during a manual failover, the primary', () => {
     harness.receiveInbound('r', MessageType.mfstart);
     harness.pass(1500, ['r']);
     expect(harness.done).not.toContain('resume');
-    for (const { out } = harness.links.get('r')!; out.pongs < out.pings; )
+    for (const { out } = harness.links.get('r')!; out.pongs < out.pings;)
       harness.receive('r', MessageType.pong);
     harness.pass(100);
     expect(harness.done).toContain('resume');
@@ -380,7 +380,7 @@ describe('the write lease', () => {
     harness.pass(100, others);
     stall(harness);
     for (const name of others)
-      for (const { out } = harness.links.get(name)!; out.pongs < out.pings; )
+      for (const { out } = harness.links.get(name)!; out.pongs < out.pings;)
         harness.receive(name, MessageType.pong);
     harness.pass(100, others);
     expect(isValid(harness)).toBe(false);

@@ -30,7 +30,7 @@ async function saveDuring(client: RespClient, load: Promise<unknown>): Promise<v
   );
   const isSaved = async (): Promise<boolean> =>
     infoField(await client.command('INFO', 'persistence'), 'rdb_bgsave_in_progress') === '0';
-  for (let hasEnded = false; !hasEnded; ) {
+  for (let hasEnded = false; !hasEnded;) {
     const due = sleep(SAVE_INTERVAL_MS, false);
     await client.command('BGSAVE');
     await until('the save', isSaved, 60, 2);

@@ -40,7 +40,7 @@ export function discardingClient(server: BenchServer): (commands: readonly Comma
   const marker = `${END}\r\n`;
   let tail = '';
   let waiting: { resolve: () => void; reject: (error: Error) => void } | undefined;
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     tail = (tail + chunk.subarray(-marker.length).toString('latin1')).slice(-marker.length);
     if (tail === marker) waiting?.resolve();
   });

@@ -25,7 +25,7 @@ export class Pair {
   /** A hash tag for each of the slots that move. */
   async tags(): Promise<string[]> {
     const tags = new Map<number, string>();
-    for (let next = 0; tags.size < MOVING_SLOTS; ) {
+    for (let next = 0; tags.size < MOVING_SLOTS;) {
       const some = Array.from({ length: 4096 }, () => (next++).toString(36));
       const slots = await this.servers[0].client.pipeline(some.map((tag) => ['CLUSTER', 'KEYSLOT', tag]));
       for (const [i, slot] of slots.entries())

@@ -36,7 +36,7 @@ async function runApplicationClient(index: number): Promise<void> {
 async function runBystander(): Promise<never> {
   const client = new RetryingClient(endpoint);
   const request = encode(['GET', '{app}untouched']);
-  for (let began = performance.now(); ; ) {
+  for (let began = performance.now(); ;) {
     const answered = await client.attempt(request);
     const at = currentBucket(timeline);
     timeline.waitUs[at] = Math.max(timeline.waitUs[at]!, 1000 * (performance.now() - began));

@@ -106,7 +106,7 @@ export class Context {
 
   /** Repeats `step` for the duration of a disturbance. */
   async repeat(step: () => Promise<unknown>): Promise<void> {
-    for (const end = performance.now() + this.durationMs; performance.now() < end; ) await step();
+    for (const end = performance.now() + this.durationMs; performance.now() < end;) await step();
   }
 
   /** Runs kvasir-load, and counts its requests. */

@@ -72,7 +72,7 @@ export class RetryingClient {
 
 /** Yields once a period, first after `phase` periods. Turns that pass while the caller is busy are lost. */
 export async function* timetable(periodMs: number, phase: number): AsyncGenerator<void> {
-  for (let due = performance.now() + phase * periodMs; ; ) {
+  for (let due = performance.now() + phase * periodMs; ;) {
     await sleep(Math.max(0, Math.ceil(due - performance.now())));
     yield;
     due += periodMs * Math.max(1, Math.ceil((performance.now() - due) / periodMs));

@@ -23,7 +23,7 @@ SpillFile::~SpillFile() {
 }
 
 bool SpillFile::append(Slice data, size_t reserve) {
-  struct statvfs disk {};
+  struct statvfs disk{};
   if (!intact() || fstatvfs(fd_, &disk) != 0) return false;
   if (disk.f_bavail * disk.f_frsize < reserve + data.size) {
     errno = ENOSPC;

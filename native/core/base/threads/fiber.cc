@@ -50,8 +50,7 @@ Fiber::Fiber(std::function<void(Fiber&)> body) : body_(std::move(body)) {
                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
   if (p == MAP_FAILED || mprotect(p, page, PROT_NONE) != 0) abort_out_of_memory(map_bytes_);
   map_ = static_cast<char*>(p);
-  own_.prepare(
-      map_ + page, kStackBytes, [](void* self) { static_cast<Fiber*>(self)->run(); }, this);
+  own_.prepare(map_ + page, kStackBytes, [](void* self) { static_cast<Fiber*>(self)->run(); }, this);
 #if defined(KVASIR_TSAN)
   own_tsan_ = __tsan_create_fiber(0);
 #endif

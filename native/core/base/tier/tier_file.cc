@@ -87,7 +87,7 @@ bool TierFile::can_probe_cache() const {
 
 // Covers the offset and the generation, so that a misplaced or stale block does not pass.
 uint32_t TierFile::checksum(Slice value, uint64_t offset) const {
-  const uint64_t place = offset ^ uint64_t { regions_[offset / kRegionBytes].generation } << 42;
+  const uint64_t place = offset ^ uint64_t{regions_[offset / kRegionBytes].generation} << 42;
   return static_cast<uint32_t>((xxh3::hash(value) ^ place * 0x9e3779b97f4a7c15U) >> 32);
 }
 

@@ -26,10 +26,7 @@ inline constexpr TypeDescriptor kHashType = {
     .codec = &kHashCodec,
     .commands = kHashCommands,
     .replica_needs = 0,
-    .make_empty =
-        [] {
-          return Collection{Encoding::kPackedListpack, PackedHash::make().data()};
-        },
+    .make_empty = [] { return Collection{Encoding::kPackedListpack, PackedHash::make().data()}; },
 };
 
 }  // namespace kvasir

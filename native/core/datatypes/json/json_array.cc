@@ -199,8 +199,7 @@ void arrtrim_command(Call& call) {
     lengths[i] = static_cast<int64_t>(trim.kept(before).count);
     shrinks[i] = lengths[i] < before;
   }
-  query.reply(
-      kToArrays, [&](size_t i) { call.reply().integer(lengths[i]); }, trim.redis);
+  query.reply(kToArrays, [&](size_t i) { call.reply().integer(lengths[i]); }, trim.redis);
   // The trim is propagated with non-negative indexes, which Redis and valkey-json interpret alike, unless the
   // matched arrays need different ones.
   const bool negative = call.propagating() && (trim.start < 0 || trim.stop < 0);

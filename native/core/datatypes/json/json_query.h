@@ -182,8 +182,7 @@ class Query {
   }
   template <class EditOne>
   size_t edit(const EditedDocument& document, const TargetType& applies, const EditOne& edit_one) const {
-    return edit(
-        document, [&](size_t i) { return applies.to(matches()[i].value); }, edit_one);
+    return edit(document, [&](size_t i) { return applies.to(matches()[i].value); }, edit_one);
   }
 
   void declare(KeyWriter& key, const char* event, size_t edits, std::span<const Slice> argv = {}) const {

@@ -25,10 +25,7 @@ inline constexpr TypeDescriptor kSetType = {
     .codec = &kSetCodec,
     .commands = kSetCommands,
     .replica_needs = 0,
-    .make_empty =
-        [] {
-          return Collection{Encoding::kListpack, Listpack::make().data()};
-        },
+    .make_empty = [] { return Collection{Encoding::kListpack, Listpack::make().data()}; },
 };
 
 }  // namespace kvasir

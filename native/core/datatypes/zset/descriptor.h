@@ -29,10 +29,7 @@ inline constexpr TypeDescriptor kZsetType = {
     .codec = &kZsetCodec,
     .commands = kZsetCommands,
     .replica_needs = 0,
-    .make_empty =
-        [] {
-          return Collection{Encoding::kListpack, Listpack::make().data()};
-        },
+    .make_empty = [] { return Collection{Encoding::kListpack, Listpack::make().data()}; },
 };
 
 }  // namespace kvasir

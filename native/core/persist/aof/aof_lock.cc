@@ -25,15 +25,15 @@ off_t lock_byte_of(const std::string& name) {
 
 // fstat() is a symbol of glibc only since 2.33, and prebuilt binaries have to load with 2.28.
 bool same_inode(int a, int b) {
-  struct stat x {};
-  struct stat y {};
+  struct stat x{};
+  struct stat y{};
   return syscall(SYS_fstat, a, &x) == 0 && syscall(SYS_fstat, b, &y) == 0 && x.st_dev == y.st_dev &&
          x.st_ino == y.st_ino;
 }
 
 // Returns the lock type that fcntl() leaves in the request, or -1.
 int request_byte_lock(int fd, int command, short type, off_t byte) {
-  struct flock lock {};
+  struct flock lock{};
   lock.l_type = type;
   lock.l_whence = SEEK_SET;
   lock.l_start = byte;

@@ -121,7 +121,7 @@ bool to_calendar(const Value& value, tm* out) {
   return gmtime_r(&whole, out) != nullptr;
 }
 
-template <int tm::*Part, int Base = 0>
+template <int tm::* Part, int Base = 0>
 Value time_part_function(Args args, Arena& /*arena*/) {
   tm t{};
   return to_calendar(args[0], &t) ? Value::computed(t.*Part + Base) : Value::null();

@@ -419,7 +419,7 @@ class SearchCommand final : public QueryCommand {
   };
 
   // Stable.
-  static void sort(Vector<Candidate>& all, Value Candidate::*key, bool descending, Work& work) {
+  static void sort(Vector<Candidate>& all, Value Candidate::* key, bool descending, Work& work) {
     for (size_t i = 0; i < all.size(); i++) all[i].position = i;
     sort_in_steps(all, work, [&](const Candidate& a, const Candidate& b) {
       const int order = compare_for_sort(a.*key, b.*key, descending);

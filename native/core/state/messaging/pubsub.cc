@@ -110,9 +110,8 @@ size_t PubSub::publish(Slice channel, Slice message, StrBuf* buf, bool sharded) 
   size_t receivers = 0;
   const Slice kind = sharded ? Slice("smessage", 8) : Slice("message", 7);
   if (const Topic* const t = find(sharded ? TopicKind::kShardChannel : TopicKind::kChannel, channel)) {
-    receivers += send_all(pushes_, *t, [&](const Client& c) {
-      return pushes_->message(c, {kind, channel}, body);
-    });
+    receivers +=
+        send_all(pushes_, *t, [&](const Client& c) { return pushes_->message(c, {kind, channel}, body); });
   }
   if (sharded) return receivers;
   for (const auto& t : table(TopicKind::kPattern)) {

@@ -93,7 +93,7 @@ Footprint symmetric_footprint(const Point& centre, double half_width, double hal
 }
 
 Footprint polygon_footprint(const Shape& polygon) {
-  const auto project = [&](const Axis& axis, double Point::*coordinate) {
+  const auto project = [&](const Axis& axis, double Point::* coordinate) {
     const auto [low, high] = std::ranges::minmax(polygon.vertices, {}, coordinate);
     return Projection{axis, low.*coordinate, polygon.centre.*coordinate, high.*coordinate};
   };

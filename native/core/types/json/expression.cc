@@ -136,9 +136,8 @@ bool ExpressionEvaluator::contains(const Term& sequence, Value wanted) {
 
 bool ExpressionEvaluator::overlaps(const Term& left, const Term& right, bool entirely) {
   if (left.form == Term::Form::kNodes) {
-    return std::ranges::any_of(left.values, [&](Value v) {
-      return overlaps({Term::Form::kNode, v}, right, entirely);
-    });
+    return std::ranges::any_of(left.values,
+                               [&](Value v) { return overlaps({Term::Form::kNode, v}, right, entirely); });
   }
   // Looks for an element that is missing, or for one that is present.
   return left.is_sequence() &&

@@ -210,10 +210,7 @@ void mix_contents(CollectionView c, Sha1::Digest* digest) {
 
 constinit const CollectionOps kSeriesOps = {
     .size = nullptr,
-    .duplicate =
-        [](CollectionView c) {
-          return Collection{Encoding::kRaw, new Series(as_series(c))};
-        },
+    .duplicate = [](CollectionView c) { return Collection{Encoding::kRaw, new Series(as_series(c))}; },
     .destroy = [](Collection c) { delete &as_series(c); },
     .free_effort =
         [](CollectionView c) {

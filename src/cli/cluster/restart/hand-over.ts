@@ -32,7 +32,7 @@ export async function runHandOver(context: Context, address: Address): Promise<b
       return true;
     }
     report.step(`Handing over the slots of ${name}`);
-    for (let attempts = 0; ; ) {
+    for (let attempts = 0; ;) {
       const successor = await waitForSuccessor(watcher, id, deadline);
       if (successor === null) {
         if (await waitUntilKnown(context, watcher, id, deadline)) break;

@@ -17,7 +17,7 @@ const ACTIVITIES = { SAVE: 'rdb_bgsave_in_progress', AOF: 'aof_rewrite_in_progre
 export async function watchStatistics(servers: Servers, intervalMs: number): Promise<never> {
   /** `total_commands_processed` in the previous row, by `run_id`. */
   let previous = new Map<string | undefined, number>();
-  for (let rows = 0; ; ) {
+  for (let rows = 0; ;) {
     const outcomes = await servers.each((connection) => readInfo(connection));
     servers.requireAnswer(outcomes);
     servers.reportFailures(outcomes);

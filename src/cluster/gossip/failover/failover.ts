@@ -23,15 +23,7 @@ const LONGEST_TICK = 1000;
 const LOG_PERIOD = 1000;
 
 type Obstacle =
-  | 'frozen'
-  | 'none'
-  | 'diverged'
-  | 'incomplete'
-  | 'empty'
-  | 'age'
-  | 'delay'
-  | 'expired'
-  | 'votes';
+  'frozen' | 'none' | 'diverged' | 'incomplete' | 'empty' | 'age' | 'delay' | 'expired' | 'votes';
 
 const OBSTACLES: Record<Exclude<Obstacle, 'none'>, string> = {
   age:

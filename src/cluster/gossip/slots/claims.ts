@@ -98,7 +98,7 @@ class Claim {
     const ceded = claimer.slots.surplus(this.slots);
     this.#claimed = claimer.slots.count + countOf(gained) - countOf(ceded);
     for (const [first, last] of gained) {
-      for (let from = first; from <= last; ) {
+      for (let from = first; from <= last;) {
         const to = this.#endOfRun(from, last);
         this.#areClaimed(from, to);
         from = to + 1;

@@ -95,7 +95,7 @@ async function startMigration({ client }: BenchServer, target: BenchServer): Pro
     const received = async (): Promise<number> =>
       Number(infoField(await target.client.command('INFO', 'stats'), 'total_net_input_bytes'));
     target.resume();
-    for (const end = performance.now() + POLL_MS; performance.now() < end && (await received()) < allowed; )
+    for (const end = performance.now() + POLL_MS; performance.now() < end && (await received()) < allowed;)
       await sleep(2);
     const job = await client.command('CLUSTER', 'GETSLOTMIGRATIONS');
     if (job.includes('\nstate\nsnapshotting') && (await received()) >= allowed) target.pause();
