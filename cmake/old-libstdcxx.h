@@ -41,7 +41,7 @@ namespace std {
 
 template void std::string::_M_replace_cold(char*, size_t, const char*, size_t, size_t);
 
-extern "C" __attribute__((weak, used, visibility("hidden"))) void __cxa_call_terminate(void* exception) noexcept {
+extern "C" __attribute__((weak, used)) void __cxa_call_terminate(void* exception) noexcept {
   if (exception != nullptr) abi::__cxa_begin_catch(exception);
   std::terminate();
 }

@@ -188,7 +188,7 @@ describe('progress', () => {
     await withProgress('Doing', work, out).catch((reason) => {
       error = reason;
     });
-    return { text: String(out.read()), error };
+    return { text: (await out.end().toArray()).join(''), error };
   }
 
   test('updates one line on a terminal, and prints a start and an end line otherwise', async () => {

@@ -54,8 +54,8 @@ struct Library {
 #ifndef RTLD_DEEPBIND
     problem = "this C library cannot keep libzstd apart from Node's own copy. Use a system with glibc";
 #elif defined(KVASIR_ASAN) || defined(KVASIR_TSAN)
-    // The sanitizers refuse RTLD_DEEPBIND, so they need a Node without Zstandard.
-    bind_functions(dlopen(kLibraryName, RTLD_NOW));
+    // The sanitizers refuse RTLD_DEEPBIND, so the library gets a namespace of its own.
+    bind_functions(dlmopen(LM_ID_NEWLM, kLibraryName, RTLD_NOW));
 #else
     // Otherwise the library would call some of the Zstandard functions that Node exports.
     constexpr int kFlags = RTLD_NOW | RTLD_DEEPBIND;
