@@ -43,7 +43,8 @@ export async function readBody(request: IncomingMessage, held: HeldBytes): Promi
   // Lets the parser finish its input, which usually includes the body.
   await null;
   if (!request.complete || request.readableLength > SMALL_BYTES) return streamBody(request, held);
-  return request.read() ?? Buffer.alloc(0);
+  // Without a size, read() returns only the first chunk.
+  return request.read(request.readableLength) ?? Buffer.alloc(0);
 }
 
 /** After a refusal the rest of the body is discarded, so that the client gets to read the response. */
