@@ -13,9 +13,10 @@ test('a body whose chunks gathered while the request waited, as for a load, is r
     socket.destroy();
     server.close();
   });
-  socket.write('POST /set/k HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n');
-  socket.write('3\r\none\r\n3\r\ntwo\r\n5\r\nthree\r\n0\r\n\r\n');
+  socket.write('POST /set/k HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n3\r\none\r\n');
   const [request] = await once(server, 'request');
+  await expect.poll(() => request.readableLength).toBe(3);
+  socket.write('3\r\ntwo\r\n5\r\nthree\r\n0\r\n\r\n');
   await expect.poll(() => request.complete).toBe(true);
   const unlimited = { add: () => true } as unknown as HeldBytes;
   expect(String(await readBody(request, unlimited))).toBe('onetwothree');
