@@ -34,15 +34,15 @@ const FULL = process.argv.includes('--full');
  */
 const CHECKERS = [
   'jest@30.5.2',
-  'mocha@10',
-  'jasmine@5',
-  '@sinonjs/fake-timers@15',
+  'mocha@12',
+  'jasmine@7',
+  '@sinonjs/fake-timers@16',
   'keyv@5',
   '@keyv/test-suite@2.1.2',
   'cache-manager@7',
-  'pm2@6',
+  'pm2@7',
   'publint@0.3.25',
-  '@arethetypeswrong/cli@0.18.5',
+  '@arethetypeswrong/cli@0.18.6',
 ];
 const CHECK_TIMEOUT_MS = 180_000;
 const NPM_INSTALL = ['install', '--no-audit', '--no-fund', '--prefer-offline'];

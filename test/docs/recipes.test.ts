@@ -88,6 +88,14 @@ test.each(RUNNERS)(
       }).code;
     writeFileSync(join(cwd, 'package.json'), JSON.stringify({ type: isJest ? 'commonjs' : 'module' }));
     writeFileSync(join(cwd, 'app.js'), compile(APP));
+    if (isJest) {
+      // It is only an ES module.
+      const source = readFileSync(
+        join(INSTALLED_IN!, 'node_modules/connect-redis/dist/connect-redis.js'),
+        'utf8',
+      );
+      writeFileSync(join(cwd, 'node_modules/connect-redis.js'), compile(source));
+    }
     for (const [i, recipe] of [...recipes, ...longer].entries()) {
       const text = translations.reduce((code, row) => code.replaceAll(row[0]!, row[column]!), recipe);
       writeFileSync(join(cwd, `${i}.test.js`), compile(text));
