@@ -6,8 +6,10 @@ import * as runner from 'vitest';
 const server = useServer(runner);
 const store = (name: string) =>
   runner.beforeAll(async () => void (await server.call('RPUSH', 'fixtures', name)));
+// Jasmine refuses two tests of one name.
+let count = 0;
 const sees = (...names: string[]) =>
-  runner.test(`sees ${names}`, async () => {
+  runner.test(`${++count}: sees ${names}`, async () => {
     assert.deepEqual(await server.call('LPOP', 'fixtures', 10), names);
   });
 

@@ -91,7 +91,7 @@ test.each(RUNNERS)(
     if (isJest) {
       // It is only an ES module.
       const source = readFileSync(
-        join(INSTALLED_IN!, 'node_modules/connect-redis/dist/connect-redis.js'),
+        join(packageRoot, 'node_modules/connect-redis/dist/connect-redis.js'),
         'utf8',
       );
       writeFileSync(join(cwd, 'node_modules/connect-redis.js'), compile(source));
