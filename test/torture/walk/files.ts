@@ -16,6 +16,7 @@ export interface Image {
   readonly name: string;
   readonly directory: string;
   readonly promised: Record<keyof typeof FILES, Entry | undefined>;
+  readonly aofWasOff: boolean;
 }
 
 /** Copies the files as a power loss would leave them now. The node keeps running. */
@@ -24,14 +25,14 @@ export function imageAfterPowerLoss(walk: Walk, node: Node): Image {
   const cut = cutAofAtFirstGap(directory, node.disk.copyAfterPowerLoss(directory));
   if (cut !== undefined) walk.trace(`the image of ${node.name} is cut at a gap in ${cut}`);
   const promised = { RDB: node.guarantees.rdb, AOF: node.guarantees.aofAfterPowerLoss };
-  return { name: `${node.name} if power failed now`, directory, promised };
+  return { name: `${node.name} if power failed now`, directory, promised, aofWasOff: node.aofWasOff };
 }
 
 export function imageAfterExit(walk: Walk, node: Node, cause: string): Image {
   const directory = walk.newPath(`image-of-${node.name}`);
   cpSync(node.disk.directory, directory, { recursive: true });
   const promised = { RDB: node.guarantees.rdb, AOF: node.guarantees.aofAfterCrash };
-  return { name: `${node.name} after ${cause}`, directory, promised };
+  return { name: `${node.name} after ${cause}`, directory, promised, aofWasOff: node.aofWasOff };
 }
 
 async function load(walk: Walk, image: Image, kind: keyof typeof FILES): Promise<Entry | undefined> {
@@ -65,6 +66,8 @@ async function readAfterStart(
   kind: keyof typeof FILES,
   what: string,
 ): Promise<State> {
+  // A start refuses to hide a snapshot that is newer than the AOF. The snapshot has been checked.
+  if (kind === 'AOF' && image.aofWasOff) rmSync(join(image.directory, FILES.RDB), { force: true });
   const parameters = { dir: image.directory, appendonly: kind === 'AOF' ? 'yes' : 'no' };
   const server = await walk.launchLoader(
     parameters,
