@@ -21,7 +21,7 @@ const PING = `node -e "const s = require('kvasir').createServer(); s.listen().th
 /** The environment of a user's shell, without the variables that an enclosing `npm run` sets. */
 async function createEnvironment(bin: string, npm: number): Promise<NodeJS.ProcessEnv> {
   mkdirSync(bin);
-  symlinkSync(join(await installTool(`node-linux-${process.arch}`, 24), 'bin/node'), join(bin, 'node'));
+  symlinkSync(join(await installTool(`node-linux-${process.arch}`, 26), 'bin/node'), join(bin, 'node'));
   symlinkSync(join(await installTool('npm', npm), 'bin/npm-cli.js'), join(bin, 'npm'));
   const make = `#!/bin/sh\nmkdir -p build/Release && cp '${packageRoot}/build/Release/kvasir.node' build/Release\n`;
   writeFileSync(join(bin, 'make'), make, { mode: 0o755 });
