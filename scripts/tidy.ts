@@ -2,7 +2,7 @@
  * The `tidy` section of .ci/run: clang-tidy on the units of a build tree. Runs in the package root.
  * A unit that has passed is not checked again until a file that it reads, its flags, the checks or clang-tidy change.
  *
- *   tidy.ts TREE PATTERN CLANG-TIDY [ARGUMENT...]     PATTERN selects units by their path
+ *   tidy.ts TREE PATTERN     PATTERN selects units by their path
  */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -21,7 +21,7 @@ interface Unit {
 /** Holds an empty file for each key that has passed. */
 const CACHE = join(homedir(), '.cache/kvasir-tidy');
 
-const [tree, pattern, tidy, ...extraArguments] = process.argv.slice(2) as [string, string, string];
+const [tree, pattern] = process.argv.slice(2) as [string, string];
 const exempt = readFileSync('.ci/tidy-exempt', 'utf8').split('\n');
 
 async function outputOf(program: string, args: readonly string[], cwd = '.'): Promise<string> {
@@ -36,8 +36,12 @@ function headerFilter(): string {
   return `--header-filter=${['native/(core|addon)/', ...checked].join('|')}`;
 }
 
-const tidyArguments = [...extraArguments, '-p', tree, '--quiet', headerFilter()];
-const settings = [await outputOf(tidy, ['--version']), readFileSync('.clang-tidy', 'utf8'), ...tidyArguments];
+const tidyArguments = ['-p', tree, '--quiet', headerFilter()];
+const settings = [
+  await outputOf('clang-tidy', ['--version']),
+  readFileSync('.clang-tidy', 'utf8'),
+  ...tidyArguments,
+];
 
 /** The clone's path is left out, so that clones share results. */
 async function keyOf({ directory, command }: Unit): Promise<string> {
@@ -56,7 +60,7 @@ async function keyOf({ directory, command }: Unit): Promise<string> {
 async function check(unit: Unit): Promise<'checked' | 'cached'> {
   const record = join(CACHE, await keyOf(unit));
   if (existsSync(record)) return 'cached';
-  await outputOf(tidy, [...tidyArguments, unit.file]);
+  await outputOf('clang-tidy', [...tidyArguments, unit.file]);
   writeFileSync(record, '');
   return 'checked';
 }
