@@ -238,7 +238,7 @@ void check_table_usage(const Database& db) {
   for (const KeyIndex index : {KeyIndex::kAll, KeyIndex::kExpiring}) {
     dict::Usage sum;
     size_t bytes = 0;
-    for (int s = 0; s < db.slot_count(); s++) {
+    for (int s = db.next_with_dicts(0); s < Database::kSlots; s = db.next_with_dicts(s + 1)) {
       if (db.slot(s) == nullptr) continue;
       const EntryDict& d = db.slot(s)->dict(index);
       bytes += d.mem_bytes();

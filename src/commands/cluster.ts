@@ -391,7 +391,8 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('slot-stats', {
-        summary: 'Reports keys per owned slot, and with `cluster-slot-stats-enabled` CPU time and traffic.',
+        summary:
+          'Reports keys per owned slot, and with `cluster-slot-stats-enabled` CPU time and traffic. `ORDERBY memory-bytes` adds their size.',
         since: '8.0.0',
         complexity: 'O(N) for N slots; O(N log N) with ORDERBY',
         arity: -4,

@@ -270,6 +270,18 @@ export const connectionClientCommands = group('connection', [
         handler: native('client|no-evict'),
       }),
 
+      command('no-limit', {
+        summary: "Exempts this connection's writes from `database-maxmemory`.",
+        since: '9.1.0',
+        origin: 'kvasir',
+        complexity: 'O(1)',
+        arity: 3,
+        flags: ['admin', 'noscript', 'loading', 'stale', 'allow_busy'],
+        categories: ['connection'],
+        arguments: [oneof('enabled', [token('ON'), token('OFF')])],
+        handler: native('client|no-limit'),
+      }),
+
       command('no-touch', {
         summary:
           "Keeps this connection's commands, except TOUCH, from counting as key accesses for eviction.",

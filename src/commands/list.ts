@@ -32,6 +32,7 @@ export const listCommands = group('list', [
     complexity: 'O(1)',
     arity: 6,
     flags: ['write', 'denyoom', 'blocking'],
+    traits: ['movesElements'],
     categories: ['list'],
     keys: [keyAt(1, ['RW', 'access', 'delete']), keyAt(2, ['RW', 'insert'])],
     arguments: [
@@ -51,6 +52,7 @@ export const listCommands = group('list', [
     complexity: 'O(N) for N elements moved',
     arity: -6,
     flags: ['write', 'denyoom', 'blocking'],
+    traits: ['movesElements'],
     categories: ['list'],
     keys: [keyAt(1, ['RW', 'access', 'delete']), keyAt(2, ['RW', 'insert'])],
     arguments: [
@@ -114,6 +116,7 @@ export const listCommands = group('list', [
     complexity: 'O(1)',
     arity: 4,
     flags: ['write', 'denyoom', 'blocking'],
+    traits: ['movesElements'],
     categories: ['list'],
     keys: [keyAt(1, ['RW', 'access', 'delete']), keyAt(2, ['RW', 'insert'])],
     history: [['6.0.0', 'The timeout can have a fraction.']],
@@ -168,7 +171,7 @@ export const listCommands = group('list', [
     complexity: 'O(1)',
     arity: 5,
     flags: ['write', 'denyoom'],
-    traits: ['consumesData'],
+    traits: ['consumesData', 'movesElements'],
     categories: ['list'],
     keys: [keyAt(1, ['RW', 'access', 'delete']), keyAt(2, ['RW', 'insert'])],
     arguments: [
@@ -187,7 +190,7 @@ export const listCommands = group('list', [
     complexity: 'O(N) for N elements moved',
     arity: -5,
     flags: ['write', 'denyoom'],
-    traits: ['consumesData'],
+    traits: ['consumesData', 'movesElements'],
     categories: ['list'],
     keys: [keyAt(1, ['RW', 'access', 'delete']), keyAt(2, ['RW', 'insert'])],
     arguments: [
@@ -344,7 +347,7 @@ export const listCommands = group('list', [
     complexity: 'O(1)',
     arity: 3,
     flags: ['write', 'denyoom'],
-    traits: ['consumesData'],
+    traits: ['consumesData', 'movesElements'],
     categories: ['list'],
     keys: [keyAt(1, ['RW', 'access', 'delete']), keyAt(2, ['RW', 'insert'])],
     arguments: [key('source', { spec: 0 }), key('destination', { spec: 1 })],

@@ -40,6 +40,8 @@ export const COMMAND_TRAIT = {
   opensReplication: 1 << 18,
   /** It reads the values of its keys if they are strings, so a tier prefetches them (key-reads.ts). */
   loadsStrings: 1 << 19,
+  /** It only moves elements between keys, so no database's limit refuses it. */
+  movesElements: 1 << 20,
 } as const;
 
 export type CommandTrait = keyof typeof COMMAND_TRAIT;

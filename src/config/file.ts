@@ -11,13 +11,13 @@ import { nearestName } from '../base/nearest-name.js';
 import { normalizeText, readTextFile } from '../base/text-file.js';
 import { checkCompression } from './compression.js';
 import { type Config, findParameter, isSensitive } from './config.js';
+import { checkDatabaseLimits, checkProtectedDatabases } from './databases.js';
 import { absolutePath, joinPath } from './directory.js';
 import { checkGroup } from './group.js';
 import { expandWildcard, isWildcard } from './include.js';
 import { ARRAY_SETTINGS, findModule, moduleSettingRefusal, moduleSettings } from './modules.js';
 import { isMultiple } from './parameter.js';
 import { parameters } from './parameters.js';
-import { checkProtectedDatabases } from './protected-databases.js';
 import { quote, splitWords } from './quoting.js';
 import { checkTier } from './tier.js';
 
@@ -398,7 +398,11 @@ class Loader {
     if (config.bool('cluster-enabled') && config.int('rest-port') !== 0)
       throw new ConfigError('rest-port cannot be combined with cluster-enabled');
     const problem =
-      checkGroup(config) ?? checkTier(config) ?? checkCompression(config) ?? checkProtectedDatabases(config);
+      checkGroup(config) ??
+      checkTier(config) ??
+      checkCompression(config) ??
+      checkProtectedDatabases(config) ??
+      checkDatabaseLimits(config);
     if (problem !== null) throw new ConfigError(problem);
   }
 }

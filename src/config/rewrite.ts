@@ -175,6 +175,11 @@ function rewriteAll(config: Config, lines: Lines, options: RewriteOptions): void
     // includes may be relative to it.
     const overrides = lines.hasIncludes && config.wasSet(parameter) && parameter.name !== 'dir';
     if (overrides) lines.dropBeforeIncludes(parameter.name);
+    // Its lines are merged, so the included limits must be cleared first.
+    if (overrides && parameter.name === 'database-maxmemory' && config.text(parameter.name) !== '') {
+      lines.rewrite(parameter.name, [{ text: `${parameter.name} ""`, force: true }, ...rewritten]);
+      continue;
+    }
     const overridesModule = setByModules.includes(parameter.name);
     const force = overrides || overridesModule || config.presets.has(parameter.name);
     lines.rewrite(parameter.name, force ? rewritten.map(({ text }) => ({ text, force: true })) : rewritten);

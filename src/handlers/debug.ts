@@ -203,6 +203,11 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
     help: `QUICKLIST-PACKED-THRESHOLD <size>
     Gives list elements of this size or more a node of their own. 0 undoes the setting.`,
   },
+  recount: {
+    argc: [2, 2],
+    run: ({ server }) => server.native.debug.recount(),
+    help: 'RECOUNT\n    Computes the bytes of each database from its data, for comparison with INFO dbstats.',
+  },
   reload: {
     argc: ANY,
     run: debugReload,

@@ -6,6 +6,8 @@ export type CrashKind = 'segfault' | 'panic' | 'assert' | 'oom';
 export interface DebugBinding {
   /** The hexadecimal digest of the dataset. */
   digest(): string;
+  /** The `bytes` of INFO dbstats for each database, computed from the data. */
+  recount(): number[];
   /** All zeros if the key does not exist. */
   digestValue(db: Int, key: string): string;
   /** Describes how a key is stored; undefined if it does not exist. */

@@ -26,5 +26,6 @@ export interface InfoBinding {
   search(): string;
   hasSearchIndexes(): boolean;
   keyspace(): string;
+  databases(): string;
   debug(): string;
 }

@@ -24,6 +24,8 @@ export interface SettingsBinding {
   setCgroupStatPath: Setter<string, 'core.spare_memory.cgroup_stat_path'>;
   /** Whether unsent copies of compressed or cold values have a bound, in place of `maxmemory-clients`. */
   setBoundsReplyCopies: Setter<boolean, 'core.settings.bounds_reply_copies'>;
+  /** The bytes of each database; 0 for no limit. */
+  setDatabaseLimits(bytes: readonly Uint64[]): void;
   /** In the order normal, replica, pubsub. */
   setOutputLimits(limits: readonly OutputLimitRow[]): void;
   setPrioritySubnets(subnets: readonly [address: string, prefixBits: Int][]): void;

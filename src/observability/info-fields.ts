@@ -102,6 +102,7 @@ export const infoSections: readonly InfoSection[] = [
     fields: ({ native }) => native.info.search(),
   },
   { names: ['keyspace'], title: 'Keyspace', fields: ({ native }) => native.info.keyspace() },
+  { names: ['dbstats'], title: 'Dbstats', fields: ({ native }) => native.info.databases() },
   { names: ['metrics'], title: 'Metrics', hidden: true, fields: metricsFields },
   { names: ['debug'], title: 'Debug', hidden: true, fields: ({ native }) => native.info.debug() },
 ];

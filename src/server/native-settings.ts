@@ -4,6 +4,8 @@ import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import { VALKEY_VERSION } from '../base/version.js';
 import { type Config, findParameter } from '../config/config.js';
+import { limitOf } from '../config/database-limits.js';
+import { checkDatabaseLimits, checkProtectedDatabases, databaseCount } from '../config/databases.js';
 import { autoIoThreads } from '../config/io-threads.js';
 import type {
   BoolName,
@@ -15,7 +17,6 @@ import type {
   SpecialName,
   SpecialValue,
 } from '../config/parameters.js';
-import { checkProtectedDatabases } from '../config/protected-databases.js';
 import { parseSubnets } from '../config/subnets.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ParametersBinding } from '../native/settings.js';
@@ -51,6 +52,7 @@ export function followConfig(native: NativeServer, config: Config, log: Log): vo
   pushParameters(native.parameters, config, Object.keys(native.parameters));
   native.settings.setServerVersion(VALKEY_VERSION);
   native.settings.setRedisVersion(config.str('reported-redis-version'));
+  pushDatabaseLimits(native, config);
   pushOutputLimits(native, config);
   pushPrioritySubnets(native, config);
   pushHotKeys(native, config);
@@ -62,6 +64,9 @@ export function followConfig(native: NativeServer, config: Config, log: Log): vo
     native.settings.setCollation(config.str('locale-collate')) ? undefined : 'Invalid locale name',
   );
   config.onApply('noeviction-databases', () => checkProtectedDatabases(config) ?? undefined);
+  const checkLimits = (): string | undefined => checkDatabaseLimits(config) ?? undefined;
+  config.onApply('database-maxmemory', checkLimits);
+  config.onApply('maxmemory', checkLimits);
   // A hook, because reading the CPU quota can fail.
   config.onApply('io-threads', () => {
     pushIoThreads(native, config);
@@ -69,6 +74,7 @@ export function followConfig(native: NativeServer, config: Config, log: Log): vo
   });
   config.onChange((names) => {
     pushParameters(native.parameters, config, names);
+    if (names.includes('database-maxmemory')) pushDatabaseLimits(native, config);
     if (names.includes('client-output-buffer-limit')) pushOutputLimits(native, config);
     if (names.includes('priority-subnets')) pushPrioritySubnets(native, config);
     if (names.some((name) => name.startsWith('hotkeys-'))) pushHotKeys(native, config);
@@ -105,6 +111,13 @@ function pushParameters(setters: ParameterSetters, config: Config, names: readon
     const value = config.raw(findParameter(name)!);
     set((typeof value === 'bigint' ? Number(value) : (value ?? '')) as never);
   }
+}
+
+function pushDatabaseLimits(native: NativeServer, config: Config): void {
+  const limits = config.value('database-maxmemory');
+  native.settings.setDatabaseLimits(
+    Array.from({ length: databaseCount(config) }, (_, db) => limitOf(limits, db)),
+  );
 }
 
 function pushOutputLimits(native: NativeServer, config: Config): void {

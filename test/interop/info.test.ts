@@ -20,11 +20,11 @@ const OWN_CONTENT = new Set([
   'Keyspace',
 ]);
 
-/** [title, field names] of each section. Valkey has search's section only with that module. */
+/** [title, field names] of each section. Valkey has no Dbstats, and search's section only with that module. */
 function sections(info: string): [string, string[]][] {
   return withoutNewInfo(info)
     .split('\r\n\r\n')
-    .filter((text) => text !== '' && !text.startsWith('# search_index_stats'))
+    .filter((text) => text !== '' && !/^# (search_index_stats|Dbstats)/.test(text))
     .map((text) => {
       const [title, ...lines] = text.split('\r\n').filter((line) => line !== '');
       const name = title!.replace('# ', '');

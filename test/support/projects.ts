@@ -22,6 +22,7 @@ const SHORT_FILES: Record<string, string[]> = {
   'test/integration/cli/': ['shell'],
   'test/integration/cluster/': ['cluster'],
   'test/integration/compression/': ['compression'],
+  'test/integration/databases/': ['accounting', 'limits'],
   'test/integration/deployment/': [],
   'test/integration/embedding/': ['embedding-api', 'test-kit'],
   'test/integration/group/': ['finding'],

@@ -11,8 +11,10 @@
 #include "generated.h"
 #include "keyspace/digest.h"
 #include "keyspace/key_writer.h"
+#include "keyspace/recount.h"
 #include "keyspace/value.h"
 #include "persist/rdb/rdb_object.h"
+#include "search/index/catalog.h"
 #include "simd/kernels.h"
 #include "types/list/quicklist.h"
 
@@ -44,6 +46,15 @@ const Entry* find_entry(Keyspace& ks, int db, const std::string& key) {
 }  // namespace
 
 std::string DebugBinding::digest() { return hex(digest_dataset(core.keyspace)); }
+
+std::vector<Number> DebugBinding::recount() {
+  core.keyspace.complete_held_edit();
+  engine.search->book_index_bytes();
+  std::vector<Number> bytes;
+  for (int id = 0; id < core.keyspace.databases(); id++)
+    bytes.emplace_back(recount_charge(core.keyspace.db(id)) + core.keyspace.db(id).index_bytes);
+  return bytes;
+}
 
 std::string DebugBinding::digest_value(int db, const std::string& key) {
   Sha1::Digest sum{};
@@ -112,13 +123,11 @@ std::string DebugBinding::table_stats(int db_index, bool full) {
     text += index == KeyIndex::kAll ? "[Dictionary HT]\n" : "[Expires HT]\n";
     dict::TableStats sum[2];
     bool rehashing = false;
-    for (int s = 0; s < db.slot_count(); s++) {
-      const SlotDicts* d = db.slot(s);
-      if (d == nullptr) continue;
-      const EntryDict& one = d->dict(index);
+    for (int s = db.next_with_dicts(0); s < Database::kSlots; s = db.next_with_dicts(s + 1)) {
+      const EntryDict& one = db.slot(s)->dict(index);
       sum[0].add(one.table_stats(0, full));
       if (!one.rehashing()) continue;
-      if (db.slot_count() == 1) sum[0].rehash_index = one.table_stats(0, false).rehash_index;
+      if (!db.is_clustered()) sum[0].rehash_index = one.table_stats(0, false).rehash_index;
       sum[1].add(one.table_stats(1, full));
       rehashing = true;
     }

@@ -1727,6 +1727,7 @@ constexpr Method<BindingContext> kCommandsBinding[] = {
 
 constexpr Method<BindingContext> kDebugBinding[] = {
   {"digest", invoke_method<&DebugBinding::digest>},
+  {"recount", invoke_method<&DebugBinding::recount>},
   {"digestValue", invoke_method<&DebugBinding::digest_value>},
   {"object", invoke_method<&DebugBinding::object>},
   {"populate", invoke_method<&DebugBinding::populate>},
@@ -1790,6 +1791,7 @@ constexpr Method<BindingContext> kInfoBinding[] = {
   {"search", invoke_method<&InfoBinding::search>},
   {"hasSearchIndexes", invoke_method<&InfoBinding::has_search_indexes>},
   {"keyspace", invoke_method<&InfoBinding::keyspace>},
+  {"databases", invoke_method<&InfoBinding::databases>},
   {"debug", invoke_method<&InfoBinding::debug>},
 };
 
@@ -2089,6 +2091,7 @@ constexpr Method<BindingContext> kSettingsBinding[] = {
   {"setSystemMemory", invoke_method<&SettingsBinding::set_system_memory>},
   {"setCgroupStatPath", invoke_method<&SettingsBinding::set_cgroup_stat_path>},
   {"setBoundsReplyCopies", invoke_method<&SettingsBinding::set_bounds_reply_copies>},
+  {"setDatabaseLimits", invoke_method<&SettingsBinding::set_database_limits>},
   {"setOutputLimits", invoke_method<&SettingsBinding::set_output_limits>},
   {"setPrioritySubnets", invoke_method<&SettingsBinding::set_priority_subnets>},
   {"setHotKeys", invoke_method<&SettingsBinding::set_hot_keys>},

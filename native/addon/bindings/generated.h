@@ -184,6 +184,7 @@ enum class CrashKind : uint8_t { kSegfault, kPanic, kAssert, kOom };
 
 struct DebugBinding : BindingContext {
   std::string digest();
+  std::vector<Number> recount();
   std::string digest_value(int db, const std::string& key);
   std::optional<std::string> object(int db, const std::string& key, bool fast);
   void populate(int db_index, uint64_t count, const std::string& name, uint64_t size);
@@ -258,6 +259,7 @@ struct InfoBinding : BindingContext {
   std::string search();
   bool has_search_indexes();
   std::string keyspace();
+  std::string databases();
   std::string debug();
 };
 
@@ -789,6 +791,7 @@ struct SettingsBinding : BindingContext {
   void set_system_memory(int64_t value) { assign(core.settings.system_memory, value); }
   void set_cgroup_stat_path(const std::string& value) { assign(core.spare_memory.cgroup_stat_path, value); }
   void set_bounds_reply_copies(bool value) { assign(core.settings.bounds_reply_copies, value); }
+  void set_database_limits(const std::vector<uint64_t>& bytes);
   void set_output_limits(const std::vector<std::tuple<uint64_t, uint64_t, int64_t>>& limits);
   void set_priority_subnets(const std::vector<std::tuple<std::string, int>>& subnets);
   void set_hot_keys(int64_t top_k, int64_t sampling_percent, int64_t window_seconds);

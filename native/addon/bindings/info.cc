@@ -300,6 +300,21 @@ std::string InfoBinding::keyspace() {
   return text.take();
 }
 
+std::string InfoBinding::databases() {
+  core.book_database_stats(core.database_stats.running());
+  engine.search->book_index_bytes();
+  InfoText text;
+  for (int i = 0; i < core.keyspace.databases(); i++) {
+    const Database& db = core.keyspace.db(i);
+    const DatabaseCounters& n = core.database_stats.of(i);
+    if (db.charge() == 0 && n == DatabaseCounters()) continue;
+    text.append("dbstats_", i, ":keys=", db.size(), ",bytes=", db.charge(), ",maxmemory=", db.limit(),
+                ",commands=", n.commands, ",usec=", n.ns / 1000, ",hits=", n.hits, ",misses=", n.misses,
+                ",evictions=", n.evictions, ",refusals=", n.refusals, "\r\n");
+  }
+  return text.take();
+}
+
 std::string InfoBinding::debug() {
   const Counters& n = core.counters;
   InfoText text;

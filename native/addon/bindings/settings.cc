@@ -34,6 +34,8 @@ void SettingsBinding::set_priority_subnets(const std::vector<std::tuple<std::str
   core.settings.priority_subnets = std::move(parsed);
 }
 
+void SettingsBinding::set_database_limits(const std::vector<uint64_t>& bytes) { engine.limits.set(bytes); }
+
 void SettingsBinding::set_hot_keys(int64_t top_k, int64_t sampling_percent, int64_t window_seconds) {
   core.hot_keys.configure({top_k, sampling_percent, window_seconds}, mono_us());
 }

@@ -28,6 +28,7 @@ void StatsBinding::reset() {
   engine.load.reset_rates();
   core.counters = {};
   core.keyspace.stats = {};
+  core.database_stats.reset();
   engine.eviction.reset_stats();
   core.slot_stats.reset();
   lazyfree_reset_stats();

@@ -50,6 +50,17 @@ size_t memory_ceiling(const Call& call) {
   return std::min(bearable, std::max(limit, call.execution.memory_at_start) + kCeilingMargin);
 }
 
+size_t server_room(const Call& call) {
+  const size_t used = measure_memory(call.core, call.execution);
+  return bytes_above(memory_ceiling(call), used);
+}
+
+size_t database_room(const Call& call) {
+  const size_t limit = database_value_limit(call);
+  return limit == SIZE_MAX || can_evict_from(call.core, call.db()) ? limit
+                                                                   : bytes_above(limit, call.db().charge());
+}
+
 size_t effect_bytes(const Execution& execution) {
   return execution.group == nullptr ? 0 : execution.group->bytes();
 }
@@ -85,11 +96,46 @@ size_t spare_memory(const Core& core) {
 
 size_t memory_room(const Call& call, size_t request_bytes) {
   if (!has_memory_ceiling(call.core, call.execution)) return SIZE_MAX;
-  const size_t used = measure_memory(call.core, call.execution);
   // Like any other admitted write, it may always store about what it was sent. The rest of a transaction runs
   // even if its first write is refused, so there it may store any ordinary document.
   const size_t factor = call.execution.depth == 0 ? 3 : 10;
-  return std::max(bytes_above(memory_ceiling(call), used), factor * request_bytes + 1024);
+  return std::max(std::min(server_room(call), database_room(call)), factor * request_bytes + 1024);
+}
+
+const char* memory_room_error(const Call& call) {
+  call.core.database_stats.of(call.client.db).refusals++;
+  const size_t room = database_room(call);
+  return room != SIZE_MAX && room < server_room(call) ? kNoDatabaseRoom : kNoMemoryRoom;
+}
+
+bool obeys_database_limits(const Core& core, const Client& c, const Command& command,
+                           std::span<const Slice> argv) {
+  if (c.flags.no_limit || origin_of(c) != Origin::kClient || core.is_replica()) return false;
+  // RESTORE-ASKING, from the source of a key-by-key migration.
+  return (command.flags & kCmdAsking) == 0 || !core.keyspace.clustered() ||
+         !core.cluster.importing(static_cast<int>(key_slot(argv[1])));
+}
+
+bool can_evict_from(const Core& core, const Database& db) {
+  const EvictionRule& rule = core.settings.eviction;
+  return rule.order != EvictionOrder::kNone && !db.is_protected() && !core.keyspace.import_mode &&
+         db.size(rule.candidates) > 0;
+}
+
+size_t database_value_limit(const Call& call) {
+  const size_t limit = call.db().limit();
+  const bool applies = limit != 0 && (call.command.flags & kCmdDenyoom) != 0 && !call.is_replay() &&
+                       !call.execution.changed &&
+                       obeys_database_limits(call.core, call.execution.client, call.command, call.argv);
+  return applies ? limit : SIZE_MAX;
+}
+
+bool check_database_limit(const Call& call, size_t value_bytes) {
+  if (call.db().limit() == 0 || value_bytes <= database_value_limit(call)) [[likely]]
+    return true;
+  call.core.database_stats.of(call.client.db).refusals++;
+  call.reply().error(kNoDatabaseRoom);
+  return false;
 }
 
 const char* transaction_memory_error(const Core& core, Execution& execution, const Command& command) {

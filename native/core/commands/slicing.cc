@@ -66,9 +66,11 @@ void read_in_slices(const Call& call, const Entry& e, std::function<void(Reply&)
 void edit_in_slices(const Call& call, KeyWriter& key, std::function<void(Collection&, Reply&)> body,
                     const Entry* source) {
   Keyspace& ks = call.ks();
-  auto edit = [&ks, c = key.defer_edit(), body = std::move(body)](Reply& reply) mutable {
+  // A copy counts against its database's limit at once.
+  const size_t charge = value_charge(source != nullptr ? *source : *key.entry());
+  auto edit = [&ks, charge, c = key.defer_edit(charge), body = std::move(body)](Reply& reply) mutable {
     body(c, reply);
-    ks.store_held_target(c);
+    ks.store_held_target(c, charge);
   };
   const KeyHold hold{.source = source, .target = key.entry(), .target_db = &ks.db(key.db().id())};
   call.core.executor->start_slices(call, {hold, std::move(edit)});

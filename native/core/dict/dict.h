@@ -34,6 +34,7 @@
 //   static Slice key(Elem)
 //   static uint64_t hash(Slice)          the hash that callers pass as `h`; flood-resistant
 //   static void prefetch(Elem)           optional: default is one line at the element
+//   static size_t weight(Elem)           optional: the dict keeps the sum, as weight()
 //   static bool growth_allowed(size_t bytes, double fill)   optional veto of an automatic growth (maxmemory),
 //                                        asked as long as the dict is not very full
 #pragma once
@@ -122,6 +123,7 @@ class Dict {
     std::swap(most_children_, other.most_children_);
     std::swap(exp_, other.exp_);
     std::swap(usage_, other.usage_);
+    std::swap(weight_, other.weight_);
   }
   // Moves the contents out, to be cleared elsewhere, and leaves this dict empty.
   [[nodiscard]] Dict detach() { return std::move(*this); }
@@ -138,6 +140,18 @@ class Dict {
     }
     return sum;
   }
+
+  // The sum of Traits::weight() over the elements.
+  [[nodiscard]] size_t weight() const { return weight_; }
+  // The same, from the elements.
+  [[nodiscard]] size_t recount_weight() const {
+    size_t sum = 0;
+    ConstIterator it(*this);
+    while (const ConstElem e = it.next()) sum += Traits::weight(e);
+    return sum;
+  }
+  // To be called when an element has changed its weight, in place or by Slot::set().
+  void reweigh(size_t before, size_t after) { weight_ += after - before; }
 
   // --- Lookup. h is Traits::hash(key) in all of them. ---
 
@@ -188,6 +202,7 @@ class Dict {
     const unsigned t = table_of(h);
     place(t, bucket_of(t, h), tag_of(h), bits_of(e) | extra_of(h, extra_base(exp_[t])));
     used_[t]++;
+    if constexpr (kHasWeights) weight_ += Traits::weight(e);
   }
 
   // Returns the slot of the element with this key. If there is none, sets *at to the position for
@@ -226,6 +241,7 @@ class Dict {
       at.bucket_->put(at.pos_, tag_of(at.hash_), word);
     }
     used_[t]++;
+    if constexpr (kHasWeights) weight_ += Traits::weight(e);
   }
 
   // Removes and returns the element, or none if the key is absent.
@@ -239,6 +255,7 @@ class Dict {
   // The second half of a two-phase pop: find_slot(), use the element, erase_slot().
   void erase_slot(const Slot& s) {
     DCHECK(s && used_[s.table()] > 0);
+    if constexpr (kHasWeights) weight_ -= Traits::weight(s.get());
     s.bucket()->drop(s.pos());
     used_[s.table()]--;
     if (paused_ != 0) return;
@@ -511,6 +528,7 @@ class Dict {
       }
       drop_table0();
     }
+    weight_ = {};
     return false;
   }
 
@@ -542,6 +560,8 @@ class Dict {
 
   static constexpr bool kTracksUsage = requires { Traits::kTracksUsage; };
   struct NoUsage {};
+  static constexpr bool kHasWeights = requires(Elem e) { Traits::weight(e); };
+  struct NoWeight {};
 
   static constexpr size_t kChainsPerOp = 2;
   static constexpr size_t kEmptiesPerOp = 320;
@@ -938,6 +958,7 @@ class Dict {
   uint16_t paused_ = 0;
   uint8_t exp_[2] = {0, 0};
   [[no_unique_address]] std::conditional_t<kTracksUsage, dict::Usage*, NoUsage> usage_{};
+  [[no_unique_address]] std::conditional_t<kHasWeights, size_t, NoWeight> weight_{};
 };
 
 }  // namespace kvasir

@@ -10,6 +10,7 @@
 #include "engine/cluster/redirect.h"
 #include "engine/cluster/slot_export.h"
 #include "engine/memory/client_limits.h"
+#include "engine/memory/database_limits.h"
 #include "engine/memory/eviction.h"
 #include "engine/replication/propagator.h"
 #include "engine/replication/replication_throttle.h"
@@ -163,8 +164,9 @@ Admission::Admission(Core* core, const Parts& parts) : core_(*core), parts_(part
   return false;
 }
 
-[[gnu::flatten, gnu::noinline]] bool Admission::is_over_memory_limit() const {
+[[gnu::flatten, gnu::noinline]] bool Admission::needs_memory_check(const Command& command) const {
   const Settings& settings = core_.settings;
+  if (core_.keyspace.limits_any_database() && (command.flags & kCmdWrite) != 0) return true;
   if (settings.maxmemory != 0 && !parts_.eviction.is_idle()) return true;
   return settings.maxmemory_clients != 0 &&
          core_.client_memory.limited_bytes() >
@@ -249,7 +251,13 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   const bool out_of_memory =
       core_.settings.maxmemory != 0 && core_.busy == nullptr && !make_room(c, cmd, flags);
   if (out_of_memory && (flags & kCmdDenyoom) != 0 && origin != Origin::kPrimary) {
+    core_.database_stats.of(c.db).refusals++;
     reject(c, p, kNoMemoryRoom);
+    return Verdict::kRefused;
+  }
+  const bool is_limited = writes && core_.keyspace.limits_any_database() && core_.busy == nullptr;
+  if (is_limited && !core_.is_loading() && parts_.limits.refuses_request(c, p, flags)) {
+    reject(c, p, kNoDatabaseRoom);
     return Verdict::kRefused;
   }
   if (disk_failed() && refuse_on_disk_error(c, p, flags)) [[unlikely]]
@@ -271,6 +279,7 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   }
   if (const Delay delay = find_delay(c, p, flags, origin); delay != Delay::kNone) [[unlikely]]
     return postpone(c, delay);
+  if (is_limited && !is_queued(c, cmd)) parts_.limits.begin_command(c, c.db, p);
   return out_of_memory ? Verdict::kAdmittedOutOfMemory : Verdict::kAdmitted;
 }
 

@@ -12,6 +12,7 @@ namespace kvasir {
 class AofWriter;
 class ClientLimits;
 class CommandStats;
+class DatabaseLimits;
 class Eviction;
 class Propagator;
 class ReplicationThrottle;
@@ -38,6 +39,7 @@ class Admission {
     ClientLimits& client_limits;
     Eviction& eviction;
     SlotExports& exports;
+    DatabaseLimits& limits;
     Propagator& propagator;
     Scripts& scripts;
     SlicedCommands& sliced;
@@ -56,7 +58,8 @@ class Admission {
   // check() for such a command while both hold. What is left depends on the request itself or on the data.
   [[gnu::always_inline]] Verdict check_request(Client& c, const Pending& p) {
     if (!p.command->accepts(p.request.argc) || c.user->restricted ||
-        ((core_.settings.maxmemory | core_.settings.maxmemory_clients) != 0 && is_over_memory_limit()) ||
+        ((core_.settings.maxmemory | core_.settings.maxmemory_clients) != 0 &&
+         needs_memory_check(*p.command)) ||
         (core_.is_replica() && (p.command->flags & kCmdReadonly) == 0) ||
         core_.keyspace.hold().holder != nullptr || (core_.keyspace.clustered() && !has_one_served_key(p)))
         [[unlikely]] {
@@ -78,7 +81,8 @@ class Admission {
   void export_begun() { gates_writes_ = true; }
 
  private:
-  [[nodiscard]] bool is_over_memory_limit() const;
+  // Whether the server is above a limit, or the command writes while databases have limits.
+  [[nodiscard]] bool needs_memory_check(const Command& command) const;
   // Whether the role lets the server answer reads.
   [[nodiscard]] bool serves_reads() const;
   [[nodiscard, gnu::always_inline]] bool has_one_served_key(const Pending& p) const {

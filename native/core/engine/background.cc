@@ -6,6 +6,7 @@
 #include "base/system/clock.h"
 #include "engine/cluster/slot_export.h"
 #include "engine/cluster/slot_sweeper.h"
+#include "engine/memory/database_limits.h"
 #include "engine/memory/defrag.h"
 #include "engine/memory/eviction.h"
 #include "engine/persistence/background_save.h"
@@ -55,6 +56,7 @@ void Background::cron(int64_t hz) {
     if (parts_.tier->state() != Tier::State::kOk && !parts_.eviction.running()) parts_.eviction.begin();
   }
   if (ks.adaptive != nullptr) ks.adaptive->cron();
+  parts_.limits.cron();
   if (!core_.is_loading()) parts_.eviction.sample_evictable_keys();
   if (core_.compression != nullptr) core_.compression->cron(ks);
   if (parts_.loading.is_idle()) SharedNames::end_idle_load(core_.mono_us);
@@ -136,12 +138,15 @@ bool Background::run_slices(Commands commands) {
     parts_.eviction.evict_crowding_keys(clients_us);
     parts_.tier->run_slice(clients_us);
   }
+  if (parts_.limits.running()) parts_.limits.run_slice(clients_us);
+  const bool owes_evictions = parts_.limits.running();
   if (parts_.eviction.running() && parts_.eviction.run_slice(clients_us) == EvictResult::kRunning)
     more = true;
   const bool sweeps = tier_wants_time();
-  if (sweeps || moves_slots || compresses) more = true;
-  const bool is_unfinished = sweeps || moves_slots || compresses || snapshot_upkeep_.unfinished() ||
-                             !parts_.sliced.is_idle() || parts_.eviction.running();
+  if (sweeps || moves_slots || compresses || owes_evictions) more = true;
+  const bool is_unfinished = sweeps || moves_slots || compresses || owes_evictions ||
+                             snapshot_upkeep_.unfinished() || !parts_.sliced.is_idle() ||
+                             parts_.eviction.running();
   slices_ended_cpu_us_ = is_unfinished ? thread_cpu_us() : 0;
   if (core_.waiting.any_ready() && !core_.is_loading()) {
     // Eviction and expiry can unblock a client, which resumes in the next turn.
@@ -164,7 +169,7 @@ bool Background::is_idle() const {
          !parts_.sweeper.any() && !parts_.exports.any() && !parts_.eviction.running() &&
          !core_.waiting.any_ready() && !expire_cycle_.wants_time() && !parts_.defrag.is_due(core_.mono_us) &&
          !core_.tracking.to_broadcast() && parts_.sliced.is_idle() && core_.search->is_idle() &&
-         !tier_wants_time() &&
+         !tier_wants_time() && !parts_.limits.running() &&
          (core_.compression == nullptr || !core_.compression->wants_time(core_.mono_us));
 }
 

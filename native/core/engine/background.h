@@ -12,6 +12,7 @@
 namespace kvasir {
 
 class BackgroundSaves;
+class DatabaseLimits;
 class Defragmenter;
 class Eviction;
 class LatencyMonitor;
@@ -29,6 +30,7 @@ class Background {
     Eviction& eviction;
     SlotExports& exports;
     LatencyMonitor& latency;
+    DatabaseLimits& limits;
     Loading& loading;
     BackgroundSaves& saves;
     SlicedCommands& sliced;

@@ -12,6 +12,7 @@
 #include "engine/admission.h"
 #include "engine/cluster/redirect.h"
 #include "engine/memory/client_limits.h"
+#include "engine/memory/database_limits.h"
 #include "engine/replication/held_replies.h"
 #include "engine/replication/primary_stream.h"
 #include "engine/replication/propagator.h"
@@ -60,6 +61,7 @@ bool Dispatcher::is_client_plain(const Client& c) const {
 [[gnu::flatten]] bool Dispatcher::classify(const Client& c, DispatchBatch* batch) const {
   const bool plain = (batch->plain_client_ != nullptr || is_server_plain()) && is_client_plain(c);
   (plain ? batch->plain_client_ : batch->other_client_) = &c;
+  core_.run_in_database(c.db);
   return plain;
 }
 
@@ -70,6 +72,7 @@ inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p
   Command& cmd = *p.command;
   Keyspace& ks = core.keyspace;
   if constexpr (!kPlain) {
+    core.run_in_database(c.db);
     ks.no_touch = c.flags.no_touch;
     ks.ignore_expiry = execution.origin == Origin::kPrimary || execution.origin == Origin::kSlotImport ||
                        (c.flags.import_source && ks.import_mode && !ks.mode.replica);
@@ -85,7 +88,10 @@ inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p
   const uint64_t written = c.reply.written();
   ks.changed = false;
   const uint64_t start = core.last_ticks;
+  [[maybe_unused]] const int db = kPlain ? 0 : c.db;
   cmd.handler(call);
+  // Its nested commands may have run in other databases.
+  if constexpr (!kPlain) core.run_in_database(db);
   const uint64_t end = core.last_ticks = ticks();
   // Cleared, so that a command is not credited with the changes of those that ran inside it.
   const bool changed = std::exchange(ks.changed, false);
@@ -182,6 +188,7 @@ Executed Dispatcher::execute(Client& c, Pending& p) {
     core_.tracking.limit_keys();
   const Executed how = c.flags.primary || c.flags.slot_import ? execute_replicated(c, p)
                                                               : admit_and_dispatch(c, p, Origin::kClient).how;
+  if (parts_.limits.is_measuring()) parts_.limits.end_execution(how != Executed::kDone);
   // Returns before ready keys are served: a client that has just blocked cannot be served until the caller
   // has saved its request.
   if (how != Executed::kDone) return how;
@@ -197,6 +204,8 @@ Executed Dispatcher::execute_plain(Client& c, Pending& p, DispatchBatch* batch) 
   DCHECK(core_.execution == nullptr && is_server_plain() && is_client_plain(c));
   DCHECK(!core_.keyspace.no_touch && !core_.keyspace.ignore_expiry && c.argv.empty());
   const Executed how = admit_and_dispatch<true>(c, p, Origin::kClient).how;
+  if (parts_.limits.is_measuring()) [[unlikely]]
+    parts_.limits.end_execution(how != Executed::kDone);
   if (how != Executed::kDone) [[unlikely]] {
     batch->reset();
     return how;
@@ -263,6 +272,8 @@ void Dispatcher::run_nested(Client& c, Pending& p) {
   c.flags.no_blocking = true;
   execution.depth++;
   if (p.hash == 0) p.hash_first_key(core_.keyspace.clustered());
+  if (core_.keyspace.limits_any_database() && execution.origin == Origin::kClient)
+    parts_.limits.begin_command(execution.client, c.db, p);
   run_call(execution, c, p);
   execution.depth--;
   c.flags.no_blocking = outer_no_blocking;

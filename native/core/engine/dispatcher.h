@@ -12,6 +12,7 @@ namespace kvasir {
 class Admission;
 class ClientLimits;
 class CommandStats;
+class DatabaseLimits;
 class HeldReplies;
 class PrimaryStream;
 class Propagator;
@@ -51,6 +52,7 @@ class Dispatcher {
     Admission& admission;
     ClientLimits& client_limits;
     HeldReplies& held;
+    DatabaseLimits& limits;
     PrimaryStream& primary_stream;
     Propagator& propagator;
     Scripts& scripts;

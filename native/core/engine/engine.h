@@ -20,6 +20,7 @@
 #include "engine/dispatcher.h"
 #include "engine/keyspace_signals.h"
 #include "engine/memory/client_limits.h"
+#include "engine/memory/database_limits.h"
 #include "engine/memory/defrag.h"
 #include "engine/memory/eviction.h"
 #include "engine/persistence/background_save.h"
@@ -59,15 +60,17 @@ class Engine final : public Executor, private AofListener {
   Loading loading{&core, {load, tier}};
   BackgroundSaves saves{&core, {aof}};
   Eviction eviction{&core, {exports, held, latency, propagator, sliced, stream, tier}};
+  DatabaseLimits limits{&core, {eviction, scripts}};
   SlotSweeper sweeper{&core, &signals};
   SlotExports exports{&core, {admission}};
   Defragmenter defrag{&core.keyspace, search.get()};
-  Scripts scripts{&core, {admission, dispatcher, stats}};
+  Scripts scripts{&core, {admission, dispatcher, limits, stats}};
   RequestPrefetch prefetch{&core.keyspace};
-  Admission admission{&core,
-                      {aof, client_limits, eviction, exports, propagator, scripts, sliced, stats, throttle}};
+  Admission admission{
+      &core, {aof, client_limits, eviction, exports, limits, propagator, scripts, sliced, stats, throttle}};
   Dispatcher dispatcher{
-      &core, {admission, client_limits, held, primary_stream, propagator, scripts, stats, tier, waits}};
+      &core,
+      {admission, client_limits, held, limits, primary_stream, propagator, scripts, stats, tier, waits}};
   CommandStats stats{&core, {commandlog, latency, load, stream}};
   Propagator propagator{&core, {aof, committer, dispatcher, exports, stats, stream, sweeper}};
   PrimaryStream primary_stream{&core, {aof, committer, propagator, stream}};
@@ -75,8 +78,8 @@ class Engine final : public Executor, private AofListener {
   HeldReplies held{&core};
   Committer committer{&core, {aof, held, primary_stream, propagator}};
   ClientLimits client_limits{&core, {exports, throttle}};
-  Background background{&core,
-                        {defrag, eviction, exports, latency, loading, saves, sliced, sweeper, tier, waits}};
+  Background background{
+      &core, {defrag, eviction, exports, latency, limits, loading, saves, sliced, sweeper, tier, waits}};
   SlicedCommands sliced{&core, {client_limits, stats}};
   ReplicationThrottle throttle{&core, {stream}};
 

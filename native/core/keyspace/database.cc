@@ -18,62 +18,23 @@ Database::Database(int id, bool clustered) : id_(id), clustered_(clustered) {
   if (!clustered_) single_ = std::make_unique<SlotDicts>(usage_.get());
 }
 
-void Database::create_directory() {
-  slots_.resize(kSlots);
-  for (auto& bits : taken_) bits.resize(kSlots / 64);
-  allocated_.resize(kSlots / 64);
-}
-
-SlotDirectory Database::take_directory() {
-  for (auto& bits : taken_) bits = std::vector<uint64_t>();
-  allocated_ = std::vector<uint64_t>();
-  return std::exchange(slots_, SlotDirectory());
-}
-
-SlotDicts& Database::create_slot(int s) {
-  if (slots_.empty()) create_directory();
-  allocated_[static_cast<size_t>(s) / 64] |= 1ULL << (s % 64);
-  auto& dicts = slots_[static_cast<size_t>(s)];
-  dicts = std::make_unique<CountedSlotDicts>(usage_.get());
-  return *dicts;
-}
-
 void Database::free_slot_if_empty(int s) {
-  if (slots_.empty()) return;
-  auto& dicts = slots_[static_cast<size_t>(s)];
+  const SlotDicts* const dicts = slots_.find(s);
   if (dicts == nullptr || !dicts->keys.empty()) return;
   if (std::ranges::any_of(dicts->scans, [](const DictScan* scan) { return scan != nullptr; })) return;
-  DCHECK(dicts->expires.empty() && dicts->dated_hashes == 0);
-  dicts.reset();
-  allocated_[static_cast<size_t>(s) / 64] &= ~(1ULL << (s % 64));
+  DCHECK(dicts->expires.empty() && dicts->dated_hashes == 0 && dicts->charge == 0);
+  slots_.erase(s);
 }
 
 void Database::free_empty_slots() {
-  if (slots_.empty()) return;
-  const std::vector<uint64_t>& with_keys = taken_[static_cast<size_t>(KeyIndex::kAll)];
-  uint64_t remaining = 0;
-  for (size_t word = 0; word < allocated_.size(); word++) {
-    for (uint64_t rest = allocated_[word] & ~with_keys[word]; rest != 0; rest &= rest - 1)
-      free_slot_if_empty(static_cast<int>(word * 64) + __builtin_ctzll(rest));
-    remaining |= allocated_[word];
-  }
-  if (remaining == 0) take_directory();
+  for (int s = slots_.next_unlisted_with_dicts(0); s < kSlots; s = slots_.next_unlisted_with_dicts(s + 1))
+    free_slot_if_empty(s);
 }
 
 int Database::next_slot(KeyIndex i, int s) const {
-  if (!clustered_) {
-    const size_t n = i == KeyIndex::kAll ? keys_ : expires_;
-    return s == 0 && n != 0 ? 0 : -1;
-  }
-  if (s >= kSlots || slots_.empty()) return -1;
-  const std::vector<uint64_t>& bits = taken_[static_cast<size_t>(i)];
-  auto word = static_cast<size_t>(s) / 64;
-  uint64_t rest = bits[word] & (~0ULL << (s % 64));
-  while (rest == 0) {
-    if (++word == bits.size()) return -1;
-    rest = bits[word];
-  }
-  return static_cast<int>(word * 64) + __builtin_ctzll(rest);
+  if (!clustered_) return s == 0 && size(i) != 0 ? 0 : -1;
+  const int next = slots_.next_listed(i, s);
+  return next < kSlots ? next : -1;
 }
 
 void Database::hide(int s, bool hidden) {
@@ -82,14 +43,15 @@ void Database::hide(int s, bool hidden) {
   hidden_[static_cast<size_t>(s) / 64] ^= 1ULL << (s % 64);
   const SlotDicts* const d = slot(s);
   if (d == nullptr) return;
+  hidden ? hidden_charge_ += d->charge : hidden_charge_ -= d->charge;
   for (const KeyIndex i : {KeyIndex::kAll, KeyIndex::kExpiring}) {
     const size_t n = d->dict(i).size();
     if (hidden) {
       hidden_count(i) += n;
-      unmark(i, s);
+      slots_.unlist(i, s);
     } else {
       hidden_count(i) -= n;
-      if (n > 0) mark(i, s);
+      if (n > 0) slots_.list(i, s);
     }
   }
 }
@@ -107,10 +69,11 @@ Database::Contents Database::detach() {
   c.expires = std::exchange(expires_, 0);
   c.hash_deadlines = std::move(hash_deadlines_);
   dated_hashes_ = hidden_keys_ = hidden_expires_ = 0;
+  key_charge_ = hidden_charge_ = index_bytes = 0;
   collections_ = {};
   c.value_index = std::move(value_index_);
   if (clustered_) {
-    c.slots = take_directory();
+    c.slots = std::exchange(slots_, {});
   } else {
     c.single = std::exchange(single_, std::make_unique<SlotDicts>(usage_.get()));
   }
@@ -133,8 +96,8 @@ void Database::swap(Database& other) noexcept {
   std::swap(usage_, other.usage_);
   std::swap(single_, other.single_);
   std::swap(slots_, other.slots_);
-  std::swap(taken_, other.taken_);
-  std::swap(allocated_, other.allocated_);
+  std::swap(key_charge_, other.key_charge_);
+  std::swap(hidden_charge_, other.hidden_charge_);
   std::swap(avg_ttl_ms, other.avg_ttl_ms);
   std::swap(expire_cursor, other.expire_cursor);
   std::swap(dictionary, other.dictionary);

@@ -2,102 +2,28 @@
 // deadline (the same Entry pointers), both split by hash slot in cluster mode.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <memory>
 #include <vector>
 
 #include "base/hashing/crc16.h"
-#include "base/hashing/hash.h"
-#include "base/memory/counted_allocator.h"
-#include "base/memory/memory_account.h"
-#include "base/prefetch.h"
-#include "dict/dict.h"
+#include "keyspace/charge.h"
 #include "keyspace/compression/database_dictionary.h"
 #include "keyspace/entry.h"
-#include "keyspace/memory.h"
+#include "keyspace/slot_directory.h"
 #include "keyspace/value_index.h"
 #include "types/hash/hash.h"
 #include "types/type_registry.h"
 
 namespace kvasir {
 
-struct EntryTraits {
-  using Elem = Entry*;
-  static constexpr bool kTracksUsage = true;
-  static bool growth_allowed(size_t bytes, double) {
-    const size_t limit = MemoryAccount::current().table_growth_limit;
-    return limit == 0 || used_memory() + bytes <= limit + MemoryAccount::current().tier_room;
-  }
-  [[gnu::always_inline]] static Slice key(Elem e) { return e->key(); }
-  static uint64_t hash(Slice key) { return hash_bytes(key); }
-  // Enough for the header, the key and a short value. An entry starts anywhere in a cache line, so these
-  // bytes lie in two or three.
-  static constexpr size_t kPrefetchedBytes = 96;
-  static void prefetch(const Entry* e) {
-    kvasir::prefetch(e);
-    kvasir::prefetch(reinterpret_cast<const char*>(e) + 64);
-    kvasir::prefetch(reinterpret_cast<const char*>(e) + kPrefetchedBytes - 1);
-  }
-};
-using EntryDict = Dict<EntryTraits>;
-// Where an entry is stored; valid until the next change of its dict.
-using EntrySlot = EntryDict::Slot;
-// Where an entry will be stored.
-using EntryInsertPoint = EntryDict::InsertPoint;
-
-// A key with its precomputed hash and slot.
-struct KeyRef {
-  Slice key;
-  uint64_t hash;
-  int slot;  // hash slot in cluster mode, 0 otherwise
-
-  KeyRef(Slice k, uint64_t h, int s) : key(k), hash(h), slot(s) {}
-};
-
-// The two dicts of a slot.
-enum class KeyIndex : uint8_t { kAll, kExpiring };
-
 // Gives the deadline under which a hash with expiring fields is indexed (field_expiry.cc).
 struct FiledHash {
   static int64_t deadline(const Entry* e) { return hash_filed_ms(e->collection()); }
 };
 using HashDeadlines = DeadlineIndex<Entry, FiledHash>;
-
-struct DictScan;
-
-// Totals over all slots of a database.
-struct TableUsage {
-  dict::Usage keys, expires;
-};
-
-// The keys of one slot (of the whole database outside cluster mode).
-struct SlotDicts {
-  explicit SlotDicts(TableUsage* usage) : keys(&usage->keys), expires(&usage->expires) {}
-  EntryDict keys;
-  EntryDict expires;
-  EntryDict& dict(KeyIndex i) { return i == KeyIndex::kAll ? keys : expires; }
-  [[nodiscard]] const EntryDict& dict(KeyIndex i) const { return i == KeyIndex::kAll ? keys : expires; }
-  // Puts `fresh`, which has the same key and deadline, in the place of `old`, and gives it that one's access
-  // data and walk bits. For a value that only changes its form, so that no observer needs to know.
-  void substitute(const Entry& old, Entry* fresh);
-  size_t dated_hashes = 0;  // entries of `keys` that are hashes with expiring fields
-  uint8_t walk_bits = 0;    // the walk bits of every entry in `keys` while no walk is running (entry.h)
-  // For each walk bit, the snapshot scan that is using it, or nullptr (keyspace/snapshot.h).
-  std::array<DictScan*, Entry::kWalkBits> scans = {};
-};
-
-// In cluster mode there can be 16384 of them for each database, so they count in used_memory.
-struct CountedSlotDicts final : SlotDicts {
-  using SlotDicts::SlotDicts;
-  static void* operator new(size_t size) { return mem_alloc(size); }
-  static void operator delete(void* p) { mem_free(p); }
-};
-
-// The dicts of each slot in cluster mode. Empty while no slot has any, so that an unused database takes no
-// memory for it.
-using SlotDirectory =
-    std::vector<std::unique_ptr<CountedSlotDicts>, CountedAllocator<std::unique_ptr<CountedSlotDicts>>>;
 
 class Database {
  public:
@@ -106,32 +32,44 @@ class Database {
   [[nodiscard]] int id() const { return id_; }
   // Whether noeviction-databases names it. That goes by its number, so SWAPDB does not move it.
   [[nodiscard]] bool is_protected() const { return is_protected_; }
+  [[nodiscard]] bool is_clustered() const { return clustered_; }
+  // database-maxmemory, which also goes by the number. 0: none.
+  [[nodiscard]] size_t limit() const { return limit_; }
+  // The sum of the keys' charges (charge.h), without hidden slots.
+  [[nodiscard]] size_t key_charge() const { return key_charge_ - hidden_charge_; }
+  // What the limit applies to.
+  [[nodiscard]] size_t charge() const { return key_charge() + index_bytes; }
+  [[nodiscard]] size_t bytes_over_limit() const {
+    return limit_ == 0 ? 0 : std::max(charge(), limit_) - limit_;
+  }
   // size() and expires_size() exclude hidden slots (see hide()); all_keys() and all_expires() include them.
   [[nodiscard]] size_t size() const { return keys_ - hidden_keys_; }
   [[nodiscard]] size_t expires_size() const { return expires_ - hidden_expires_; }
+  [[nodiscard]] size_t size(KeyIndex i) const { return i == KeyIndex::kAll ? size() : expires_size(); }
   [[nodiscard]] size_t all_keys() const { return keys_; }
   [[nodiscard]] size_t all_expires() const { return expires_; }
 
   // May be nullptr for a slot without keys (cluster mode). Do not keep the pointer beyond the command or
   // slice.
-  [[nodiscard]] const SlotDicts* slot(int s) const {
-    return slots_.empty() ? single_.get() : slots_[static_cast<size_t>(s)].get();
+  [[nodiscard, gnu::always_inline]] const SlotDicts* slot(int s) const {
+    return single_ != nullptr ? single_.get() : slots_.find(s);
   }
-  // The slots from this number on have no dicts.
-  [[nodiscard]] int slot_count() const { return slots_.empty() ? 1 : kSlots; }
+  // The first slot from s on that has dicts, hidden or not; kSlots if there is none.
+  [[nodiscard]] int next_with_dicts(int s) const {
+    return single_ != nullptr && s == 0 ? 0 : slots_.next_with_dicts(s);
+  }
+  // A slot that is not hidden, weighted by its keys in the index. Precondition: size(i) > 0.
+  int random_slot(KeyIndex i, Rng& rng) { return clustered_ ? slots_.random_listed(i, rng) : 0; }
 
   // Cluster mode: frees the dicts of a slot that has no keys, unless a snapshot still has to scan them. Must
   // not be called while a command runs.
   void free_slot_if_empty(int s);
-  // The same for all slots. The directory is freed with the last of them.
+  // The same for all slots.
   void free_empty_slots();
 
   [[nodiscard]] const TableUsage& table_usage() const { return *usage_; }
   // Bytes of the per-slot pointer table.
-  [[nodiscard]] size_t directory_bytes() const {
-    // NOLINTNEXTLINE(bugprone-sizeof-container): the vector itself, then what it holds
-    return sizeof single_ + sizeof slots_ + slots_.capacity() * sizeof slots_[0];
-  }
+  [[nodiscard]] size_t directory_bytes() const { return sizeof(SlotDirectory) + slots_.bytes(); }
 
   // A raw lookup. Keyspace adds expiry, events and statistics.
   [[nodiscard]] const Entry* find(const KeyRef& k, KeyIndex i = KeyIndex::kAll) const {
@@ -222,6 +160,14 @@ class Database {
     std::unique_ptr<ValueIndex> value_index;
     size_t keys = 0;
     size_t expires = 0;
+
+    // Calls visit(SlotDicts&) for each slot that has dicts.
+    template <class F>
+    void for_each_slot(const F& visit) const {
+      if (single != nullptr) visit(*single);
+      for (int s = slots.next_with_dicts(0); s < kSlots; s = slots.next_with_dicts(s + 1))
+        visit(*slots.find(s));
+    }
   };
   Contents detach();
   void swap(Database& other) noexcept;
@@ -230,6 +176,8 @@ class Database {
   // The scan() cursor of the active expiry cycle.
   uint64_t expire_cursor = 0;
   DatabaseDictionary dictionary;
+  // The recent size of the database's search indexes (search::Catalog::book_index_bytes).
+  size_t index_bytes = 0;
 
  private:
   // Writable entries are private, so that all other code gets them from Keyspace, which notifies snapshots.
@@ -263,23 +211,13 @@ class Database {
     return true;
   }
   [[nodiscard]] SlotDicts* mutable_slot(int s) { return const_cast<SlotDicts*>(slot(s)); }
-  [[gnu::cold]] void create_directory();
-  SlotDirectory take_directory();
   [[gnu::always_inline]] SlotDicts& slot_for_insert(int s) {
     SlotDicts* const d = mutable_slot(s);
-    return d != nullptr ? *d : create_slot(s);
+    return d != nullptr ? *d : slots_.create(s, usage_.get());
   }
-  [[gnu::noinline]] SlotDicts& create_slot(int s);
   [[nodiscard, gnu::always_inline]] EntrySlot find_slot(const KeyRef& k, KeyIndex i = KeyIndex::kAll) {
     SlotDicts* d = mutable_slot(k.slot);
     return d == nullptr ? EntrySlot() : d->dict(i).find_slot(k.key, k.hash);
-  }
-  void insert(const KeyRef& k, Entry* e) {
-    SlotDicts& d = slot_for_insert(k.slot);
-    e->set_walk_bits(d.walk_bits);
-    d.keys.insert_new(e, k.hash);
-    keys_++;
-    if (clustered_) inserted(KeyIndex::kAll, k.slot);
   }
   // Finds the entry, or the position for insert_at(), in one probe.
   [[nodiscard, gnu::always_inline]] EntrySlot find_or_prepare(const KeyRef& k, EntryInsertPoint* room) {
@@ -290,7 +228,10 @@ class Database {
     e->set_walk_bits(d.walk_bits);
     d.keys.insert_at(room, e);
     keys_++;
-    if (clustered_) inserted(KeyIndex::kAll, k.slot);
+    const size_t charge = kKeyCharge + k.key.size + value_charge(*e);
+    if (!clustered_) return book(d, k.slot, charge);
+    inserted(KeyIndex::kAll, k.slot);
+    book(d, k.slot, charge + (d.keys.size() == 1 ? kSlotCharge : 0));
   }
   // Removes and returns the entry at a position from find_slot().
   Entry* erase_at(const KeyRef& k, const EntrySlot& at) {
@@ -299,16 +240,22 @@ class Database {
     d->keys.erase_slot(at);
     keys_--;
     if (clustered_) erased(KeyIndex::kAll, k.slot, *d);
+    const size_t slot_charge = clustered_ && d->keys.empty() ? kSlotCharge : 0;
+    book(*d, k.slot, 0 - (kKeyCharge + k.key.size + value_charge(*e) + slot_charge));
     return e;
   }
+  // A decrease wraps around.
+  [[gnu::always_inline]] void book(SlotDicts& d, int s, size_t change) {
+    d.charge += change;
+    key_charge_ += change;
+    if (clustered_ && hidden(s)) [[unlikely]]
+      hidden_charge_ += change;
+  }
+  // The charge of a value in the slot has changed.
+  [[gnu::always_inline]] void rebook(int s, size_t before, size_t after) {
+    if (before != after) book(*mutable_slot(s), s, after - before);
+  }
 
-  // Cluster mode: each index has a bitmap of its non-empty slots, so that scans need not visit all 16384.
-  void mark(KeyIndex i, int s) {
-    taken_[static_cast<size_t>(i)][static_cast<size_t>(s) / 64] |= 1ULL << (s % 64);
-  }
-  void unmark(KeyIndex i, int s) {
-    taken_[static_cast<size_t>(i)][static_cast<size_t>(s) / 64] &= ~(1ULL << (s % 64));
-  }
   [[nodiscard]] size_t& hidden_count(KeyIndex i) {
     return i == KeyIndex::kAll ? hidden_keys_ : hidden_expires_;
   }
@@ -316,14 +263,14 @@ class Database {
     if (hidden(s)) [[unlikely]] {
       hidden_count(i)++;
     } else {
-      mark(i, s);
+      slots_.list(i, s);
     }
   }
   void erased(KeyIndex i, int s, SlotDicts& d) {
     if (hidden(s)) [[unlikely]] {
       hidden_count(i)--;
     } else if (d.dict(i).empty()) {
-      unmark(i, s);
+      slots_.unlist(i, s);
     }
   }
 
@@ -331,21 +278,21 @@ class Database {
   bool clustered_, is_protected_ = false;
   size_t keys_ = 0, expires_ = 0, dated_hashes_ = 0;
   size_t hidden_keys_ = 0, hidden_expires_ = 0;  // included in keys_ and expires_
+  size_t key_charge_ = 0, hidden_charge_ = 0;    // the first includes the second
+  size_t limit_ = 0;
   HashDeadlines hash_deadlines_;
   std::unique_ptr<TableUsage> usage_ = std::make_unique<TableUsage>();  // outlives the dicts
   std::unique_ptr<SlotDicts> single_;
   SlotDirectory slots_;
-  std::vector<uint64_t> taken_[2];
-  std::vector<uint64_t> hidden_;     // a bit for every slot that is hidden; empty until one is
-  std::vector<uint64_t> allocated_;  // a bit for every slot that has dicts
+  std::vector<uint64_t> hidden_;  // a bit for every slot that is hidden; empty until one is
   static constexpr size_t kMaxSparseSlots = 1024;
   std::vector<int> sparse_;
   std::array<size_t, kMaxTypes> collections_ = {};
   std::unique_ptr<ValueIndex> value_index_;
 
  public:
-  static constexpr int kSlotBits = 14;
-  static constexpr int kSlots = 1 << kSlotBits;
+  static constexpr int kSlotBits = SlotDirectory::kSlotBits;
+  static constexpr int kSlots = SlotDirectory::kSlots;
 };
 
 }  // namespace kvasir

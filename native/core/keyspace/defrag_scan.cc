@@ -17,10 +17,10 @@ void DefragScan::restart() {
 bool DefragScan::step(uint64_t until_us) {
   if (db_ == keyspace_.databases()) return false;
   Database& db = keyspace_.db(db_);
-  while (slot_ < db.slot_count() && db.slot(slot_) == nullptr) slot_++;
+  slot_ = db.next_with_dicts(slot_);
   if (!unfinished_.empty()) {
     step_unfinished(db, until_us);
-  } else if (slot_ < db.slot_count()) {
+  } else if (slot_ < Database::kSlots) {
     step_slot(db, *db.mutable_slot(slot_), until_us);
   } else if (!db.hash_deadlines_.defrag(&index_, relocator)) {
     db_++;

@@ -41,7 +41,8 @@ void DictUpkeep::run(bool rehash, int64_t hz) {
   for (int n = std::min(slots, all); n > 0; n--) {
     // The next run resumes at an unfinished slot.
     if (!maintain(ks_.db(db_), slot_, rehash, end)) return;
-    if (++slot_ < ks_.db(db_).slot_count() && ks_.db(db_).table_usage().keys.dicts > 0) continue;
+    slot_ = ks_.db(db_).next_with_dicts(slot_ + 1);
+    if (slot_ < Database::kSlots) continue;
     slot_ = 0;
     db_ = (db_ + 1) % ks_.databases();
   }

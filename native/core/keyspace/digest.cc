@@ -1,5 +1,6 @@
 #include "keyspace/digest.h"
 
+#include "keyspace/recount.h"
 #include "keyspace/tier/cold_values.h"
 #include "keyspace/value.h"
 
@@ -28,6 +29,7 @@ void digest_entry(Sha1::Digest* digest, const Entry& e, int64_t time) {
 
 Sha1::Digest digest_dataset(Keyspace& ks) {
   ks.complete_held_edit();
+  if constexpr (kCheckedBuild) verify_charges(ks);
   Sha1::Digest all{};
   for (int i = 0; i < ks.databases(); i++) {
     Database& db = ks.db(i);

@@ -8,7 +8,6 @@
 namespace kvasir {
 
 namespace {
-constexpr unsigned kChoicesPerSum = 256;
 // Sizes differ much more than ages, so an adaptive policy gains from a larger sample.
 constexpr size_t kAdaptiveSampleFactor = 3;
 constexpr size_t kMaxPicksPerDraw = 4;
@@ -33,9 +32,14 @@ EvictionRule EvictionRule::parse(std::string_view name) {
   return rule;
 }
 
-EvictionSampler::EvictionSampler(Keyspace* ks, Filter filter) : ks_(*ks), filter_(std::move(filter)) {
-  for (size_t i = 0; i < kPoolSize; i++) pool_[i].candidate = i;
-}
+EvictionSampler::EvictionSampler(Keyspace* ks, Filter filter)
+    : ks_(*ks),
+      filter_(std::move(filter)),
+      competing_(ks, DatabaseShares::Scope::kFullest),
+      evictable_(ks, DatabaseShares::Scope::kEvictable) {}
+
+EvictionSampler::EvictionSampler(Keyspace* ks, Database* only)
+    : ks_(*ks), competing_(ks, only), evictable_(ks, only) {}
 
 bool EvictionSampler::pick(const EvictionRule& rule, size_t samples, Pick* out) {
   if (!(rule == rule_) || protection_version_ != ks_.protection_version()) {
@@ -48,6 +52,7 @@ bool EvictionSampler::pick(const EvictionRule& rule, size_t samples, Pick* out) 
   if (rule.order == EvictionOrder::kRandom) return pick_random(rule.candidates, out);
   if (rule.order == EvictionOrder::kAdaptive) samples *= kAdaptiveSampleFactor;
   samples = std::clamp<size_t>(samples, 1, kMaxSamples);
+  if (!competing_.update(rule.candidates)) return false;
   // A draw costs less per key if it is large, so one serves several picks. A cluster's slots are too small.
   if (rule.order == EvictionOrder::kAdaptive && !ks_.clustered()) {
     if (picks_left_ > 0) picks_left_--;
@@ -57,16 +62,20 @@ bool EvictionSampler::pick(const EvictionRule& rule, size_t samples, Pick* out) 
   }
   // A round may find only deleted keys. Those leave the pool, so the next round finds an existing key if
   // there is any.
-  while (true) {
-    bool any = false;
-    for (Database* const db : ks_.evictable_databases()) {
-      if (keys(*db, rule.candidates) == 0) continue;
-      any = true;
-      draw(*db, samples);
+  do {
+    // Of a few databases, each is sampled.
+    const size_t count = competing_.size();
+    for (size_t i = 0; i < std::min(count, kMaxDatabasesPerPick); i++) {
+      Database& db = count <= kMaxDatabasesPerPick ? competing_.at(i) : competing_.choose(rng_);
+      if (db.size(rule.candidates) == 0) {
+        competing_.invalidate();
+      } else {
+        draw(db, samples);
+      }
     }
-    if (!any) return false;
     if (pick_from_pool(rule.candidates, out)) return true;
-  }
+  } while (competing_.update(rule.candidates));
+  return false;
 }
 
 bool EvictionSampler::pick_filtered(size_t samples, Pick* out) {
@@ -74,7 +83,7 @@ bool EvictionSampler::pick_filtered(size_t samples, Pick* out) {
   if (rule_.order == EvictionOrder::kAdaptive) samples *= kAdaptiveSampleFactor;
   if (rule_.order == EvictionOrder::kRandom) size_ = 0;
   for (size_t draws = 1, offered = 0; draws <= kMaxDraws && offered < samples; draws++) {
-    Database* const db = choose_database(rule_.candidates);
+    Database* const db = choose_database(competing_, rule_.candidates);
     if (db == nullptr) return false;
     offered += draw(*db, std::min(samples * draws, kMaxSamples));
   }
@@ -86,6 +95,7 @@ bool EvictionSampler::pick_from_pool(KeyIndex from, Pick* out) {
     const Rank rank = pool_[--size_];
     Candidate& best = candidates_[rank.candidate];
     Database& db = ks_.db(best.db);
+    if (!competing_.admits(db)) continue;
     out->db = &db;
     out->key.swap(best.key);
     out->hash = hash_bytes(out->key);
@@ -99,25 +109,24 @@ bool EvictionSampler::pick_from_pool(KeyIndex from, Pick* out) {
 }
 
 // A database is chosen by its number of keys. Taking turns would empty the small ones first.
-Database* EvictionSampler::choose_database(KeyIndex from) {
-  const size_t all = ks_.evictable_keys(from);
-  if (all == 0) return nullptr;
-  auto db = ks_.evictable_databases().begin();
-  for (size_t rank = rng_.below(all); rank >= keys(**db, from); ++db) rank -= keys(**db, from);
-  return *db;
+Database* EvictionSampler::choose_database(DatabaseShares& shares, KeyIndex from) {
+  for (; shares.update(from); shares.invalidate()) {
+    if (Database& db = shares.choose(rng_); db.size(from) > 0) return &db;
+  }
+  return nullptr;
 }
 
 size_t EvictionSampler::sample(KeyIndex from, std::span<const Entry*> out) {
-  Database* const db = choose_database(from);
-  return db == nullptr ? 0
-                       : db->slot(choose_slot(*db, from))->dict(from).sample(rng_, out.data(), out.size());
+  Database* const db = choose_database(evictable_, from);
+  if (db == nullptr) return 0;
+  return db->slot(db->random_slot(from, rng_))->dict(from).sample(rng_, out.data(), out.size());
 }
 
 bool EvictionSampler::pick_random(KeyIndex from, Pick* out) {
-  Database* const chosen = choose_database(from);
+  Database* const chosen = choose_database(competing_, from);
   if (chosen == nullptr) return false;
   Database& db = *chosen;
-  out->slot = choose_slot(db, from);
+  out->slot = db.random_slot(from, rng_);
   const Entry* e = db.slot(out->slot)->dict(from).random(rng_);
   out->db = &db;
   out->key.assign(e->key().data, e->key().size);
@@ -128,13 +137,10 @@ bool EvictionSampler::pick_random(KeyIndex from, Pick* out) {
 size_t EvictionSampler::draw(Database& db, size_t samples) {
   const KeyIndex from = rule_.candidates;
   if (!ks_.clustered()) return draw_from_slot(db, 0, samples);
-  // One slot may have fewer than `samples` keys, so several slots are sampled, unless the whole database has
-  // few keys.
+  // One slot may have fewer than `samples` keys.
   size_t drawn = 0;
-  for (size_t i = 0; i < samples && drawn < samples; i++) {
-    drawn += draw_from_slot(db, choose_slot(db, from), samples - drawn);
-    if (keys(db, from) < samples * 10) break;
-  }
+  for (size_t i = 0; i < samples && drawn < samples; i++)
+    drawn += draw_from_slot(db, db.random_slot(from, rng_), samples - drawn);
   return drawn;
 }
 
@@ -180,28 +186,6 @@ uint64_t EvictionSampler::score(const Entry& e) const {
     default:
       return ~static_cast<uint64_t>(e.expire_ms());
   }
-}
-
-int EvictionSampler::choose_slot(Database& db, KeyIndex from) {
-  if (!ks_.clustered()) return 0;
-  auto& all = shares_[static_cast<size_t>(from)];
-  if (all.empty()) all.resize(static_cast<size_t>(ks_.databases()));
-  SlotShares& shares = all[static_cast<size_t>(db.id())];
-  if (shares.left == 0 || shares.sums.back() == 0) {
-    shares.sums.assign(Database::kSlots, 0);
-    uint64_t sum = 0;
-    for (int s = 0; s < Database::kSlots; s++) {
-      if (const SlotDicts* d = db.slot(s); d != nullptr && !db.hidden(s)) sum += d->dict(from).size();
-      shares.sums[static_cast<size_t>(s)] = sum;
-    }
-    shares.left = kChoicesPerSum;
-  }
-  shares.left--;
-  const uint64_t target = rng_.below(shares.sums.back());
-  const auto at = std::upper_bound(shares.sums.begin(), shares.sums.end(), target);
-  const int slot = db.next_slot(from, static_cast<int>(at - shares.sums.begin()));
-  // The sums may be stale: this slot and all later ones may be empty by now.
-  return slot >= 0 ? slot : db.next_slot(from, 0);
 }
 
 }  // namespace kvasir

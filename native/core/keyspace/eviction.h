@@ -1,10 +1,10 @@
-// Picks the next key to evict under maxmemory.
+// Picks the next key to evict under maxmemory or a database's limit.
 //
 // The order of keys (by access time, access count or deadline) is estimated, not stored. Each pick samples a
-// few random keys of every evictable database into a small pool sorted by eviction score, and takes the best.
-// The rest stay in the pool, so over many picks it holds the best of a large part of the keyspace. A pooled
-// key that has since been deleted is skipped; one that has since been accessed may still be evicted, except
-// by an adaptive policy.
+// few random keys of a few databases (database_shares.h) into a small pool sorted by eviction score, and
+// takes the best. The rest stay in the pool, so over many picks it holds the best of a large part of the
+// keyspace. A pooled key that has since been deleted is skipped; one that has since been accessed may still
+// be evicted, except by an adaptive policy.
 //
 // Invariants: all pooled keys were scored by one rule (order and candidates), and none is in a protected
 // database. They fill [0, size), worst first.
@@ -16,9 +16,9 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/math/rng.h"
+#include "keyspace/database_shares.h"
 #include "keyspace/keyspace.h"
 
 namespace kvasir {
@@ -49,16 +49,21 @@ class EvictionSampler {
 
   // With a filter it picks only the keys that pass, and may fail to find one if they are rare.
   explicit EvictionSampler(Keyspace* ks, Filter filter = nullptr);
+  // Picks only keys of one database.
+  EvictionSampler(Keyspace* ks, Database* only);
 
   // Picks an existing key to evict; false if there is no candidate. samples (1..64): keys sampled per
   // database (maxmemory-samples).
   bool pick(const EvictionRule& rule, size_t samples, Pick* out);
+  // Makes the next pick look again for the database that is fullest for its limit.
+  void forget_fullest() { competing_.invalidate(); }
   // Draws some evictable keys from one random slot. Returns their number.
   size_t sample(KeyIndex from, std::span<const Entry*> out);
 
  private:
   static constexpr size_t kPoolSize = 16;
   static constexpr size_t kMaxSamples = 64;
+  static constexpr size_t kMaxDatabasesPerPick = 4;
 
   struct Candidate {
     int db = 0;
@@ -68,12 +73,6 @@ class EvictionSampler {
   struct Rank {
     uint64_t score = 0;    // the highest is evicted first
     size_t candidate = 0;  // an index into candidates_
-  };
-  // Prefix sums of a database's keys per slot, for choosing a slot weighted by its size. They are not updated
-  // on changes, but rebuilt after `left` more choices.
-  struct SlotShares {
-    std::vector<uint64_t> sums;
-    unsigned left = 0;
   };
 
   bool pick_filtered(size_t samples, Pick* out);
@@ -85,11 +84,7 @@ class EvictionSampler {
   void offer(const Database& db, int slot, const Entry& e);
   [[nodiscard]] uint64_t score(const Entry& e) const;
   // Returns nullptr if no database has a candidate.
-  Database* choose_database(KeyIndex from);
-  int choose_slot(Database& db, KeyIndex from);
-  static size_t keys(const Database& db, KeyIndex from) {
-    return from == KeyIndex::kAll ? db.size() : db.expires_size();
-  }
+  Database* choose_database(DatabaseShares& shares, KeyIndex from);
 
   Keyspace& ks_;
   const Filter filter_;
@@ -98,10 +93,14 @@ class EvictionSampler {
   uint32_t protection_version_ = 0;  // under which the pool was filled
   std::array<Candidate, kPoolSize> candidates_;
   // The first size_ are in use, by ascending score. The others name the free candidates.
-  std::array<Rank, kPoolSize> pool_;
+  std::array<Rank, kPoolSize> pool_ = [] {
+    std::array<Rank, kPoolSize> pool;
+    for (size_t i = 0; i < kPoolSize; i++) pool[i].candidate = i;
+    return pool;
+  }();
   size_t size_ = 0;
-  size_t picks_left_ = 0;  // before the next draw
-  std::vector<SlotShares> shares_[2];
+  size_t picks_left_ = 0;                 // before the next draw
+  DatabaseShares competing_, evictable_;  // for pick() and for sample()
 };
 
 }  // namespace kvasir

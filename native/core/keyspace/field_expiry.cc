@@ -68,8 +68,10 @@ size_t Keyspace::expire_fields(Database& db, size_t max, bool* looked) {
   db.count_dated_hash(k.slot, false);
 
   std::array<HashField*, kMaxFields> due;
+  const size_t booked = value_charge(*e);
   const size_t n = hash_take_due(&c, now_ms, due.data(), std::min(max, due.size()));
   e->set_collection(c);
+  db.rebook(k.slot, booked, value_charge(*e));
   const bool emptied = hash_size(c) == 0;
   if (!emptied) file(db, k.slot, e);
   if (n == 0) return 0;

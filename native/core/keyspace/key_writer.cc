@@ -79,6 +79,7 @@ void KeyWriter::store_collection() {
   if ((pending_ & kStore) == 0) return;
   pending_ &= ~kStore;
   entry_->set_collection(collection_);
+  db_.rebook(key_.slot, booked_, value_ops(entry_->type())->charge(collection_));
   if (Keyspace::may_be_indexed(*entry_)) ks_.reindex_hash(db_, key_.slot, entry_);
 }
 

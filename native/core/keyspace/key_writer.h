@@ -76,10 +76,11 @@ class KeyWriter {
     return open_collection();
   }
   // As edit(), for a command that edits later, in slices, while it holds the key (key_hold.h). The destructor
-  // does not store the collection.
-  Collection defer_edit() {
+  // does not store the collection. Until Keyspace::store_held_target(), the value counts with `charge`.
+  Collection defer_edit(size_t charge) {
     DCHECK(exists() && entry_->type() != Type::kString && (pending_ & kStore) == 0);
     hand_over();
+    db_.rebook(key_.slot, value_charge(*entry_), charge);
     expect_declaration();
     return entry_->collection();
   }
@@ -89,12 +90,22 @@ class KeyWriter {
     set(Entry::make_collection(key_.key, type, c));
     return edit();
   }
-  // The entry of an existing string, to change its value in place.
+  // The entry of an existing string, to change its value in place. Its length may change only in
+  // resize_string().
   [[gnu::always_inline]] Entry* edit_string() {
     DCHECK(exists() && entry_->type() == Type::kString);
     hand_over();
     expect_declaration();
     return entry_;
+  }
+  // Returns resize(edit_string()). That function must not use the writer.
+  template <class F>
+  [[gnu::always_inline]] auto resize_string(const F& resize) {
+    Entry* const e = edit_string();
+    const size_t booked = string_charge(*e);
+    const auto result = resize(e);
+    db_.rebook(key_.slot, booked, string_charge(*e));
+    return result;
   }
   // Takes ownership of e and adds it, or replaces the current entry with it. The key gets the expiry time of
   // e.
@@ -197,6 +208,7 @@ class KeyWriter {
     DCHECK(exists() && entry_->type() != Type::kString);
     if ((pending_ & kStore) == 0) {
       collection_ = entry_->collection();
+      booked_ = descriptor_of(entry_->type()).ops->charge(collection_);
       pending_ |= kStore;
       if constexpr (kCheckedBuild) size_before_ = collection_size();
     }
@@ -241,6 +253,7 @@ class KeyWriter {
   EntryInsertPoint room_;
   // The members below are initialized on first use, to keep SET cheap.
   Collection collection_;  // valid with kStore
+  size_t booked_;          // valid with kStore: the charge of the collection before the edit
   uint8_t event_count_;    // valid with kEvents
   QueuedEvent events_[kMaxEvents];
   bool undeclared_, declared_change_;

@@ -4,6 +4,7 @@
 #include "base/system/clock.h"
 #include "keyspace/adaptive/adaptive_policy.h"
 #include "keyspace/lazyfree.h"
+#include "keyspace/recount.h"
 #include "keyspace/value.h"
 
 namespace kvasir {
@@ -98,6 +99,7 @@ void Keyspace::replace(Database& db, const KeyRef& k, EntrySlot slot, Entry* e) 
   const bool had = old->has_expiry_slot() && old->expire_ms() != kNoExpiry;
   const bool has = e->has_expiry_slot() && e->expire_ms() != kNoExpiry;
   slot.set(e);
+  db.rebook(k.slot, value_charge(*old), value_charge(*e));
   if (may_be_indexed(*old)) unindex_hash(db, k.slot, old);
   if (may_be_indexed(*e)) file(db, k.slot, e);
   if (has && mode.replica) remember_replica_key(db, *e);
@@ -183,10 +185,30 @@ void Keyspace::changing_during_hold(const Database& db, const Entry& e) const {
   hold_.holder->before_change(db, e);
 }
 
-void Keyspace::store_held_target(const Collection& c) {
+void Keyspace::store_held_target(const Collection& c, size_t booked) {
   auto* const e = const_cast<Entry*>(hold_.target);
+  const int slot = ref(e->key()).slot;
   e->set_collection(c);
-  if (may_be_indexed(*e)) reindex_hash(*hold_.target_db, ref(e->key()).slot, e);
+  hold_.target_db->rebook(slot, booked, value_charge(*e));
+  if (may_be_indexed(*e)) reindex_hash(*hold_.target_db, slot, e);
+}
+
+std::vector<Keyspace::SlotSize> Keyspace::slot_sizes(int first, int last) const {
+  std::vector<SlotSize> sizes(static_cast<size_t>(last - first) + 1);
+  for (const auto& d : dbs_) {
+    for (int s = d->next_with_dicts(first); s <= last; s = d->next_with_dicts(s + 1)) {
+      SlotSize& size = sizes[static_cast<size_t>(s - first)];
+      size.keys += d->slot(s)->keys.size();
+      size.charge += d->slot(s)->charge;
+    }
+  }
+  return sizes;
+}
+
+void Keyspace::announce_snapshot() {
+  complete_held_edit();
+  if constexpr (kCheckedBuild) verify_charges(*this);
+  observers.each(kObserveDatabases, [](KeyObserver& o) { o.before_snapshot(); });
 }
 
 void Keyspace::remember_replica_key(const Database& db, const Entry& e) {
@@ -195,6 +217,7 @@ void Keyspace::remember_replica_key(const Database& db, const Entry& e) {
 
 void Keyspace::announce_flush(int db) {
   complete_held_work();
+  if constexpr (kCheckedBuild) verify_charges(*this);
   if (adaptive != nullptr && db == -1) adaptive->forget();
   signals_->flushed(db);
   observers.each(kObserveDatabases, [&](KeyObserver& o) { o.before_flush(db); });
@@ -300,9 +323,16 @@ void Keyspace::protect_databases(std::span<const int> numbers) {
   if (adaptive != nullptr) adaptive->forget();
 }
 
+void Keyspace::limit_databases(std::span<const uint64_t> limits) {
+  CHECK(limits.size() == dbs_.size());
+  for (size_t i = 0; i < limits.size(); i++) dbs_[i]->limit_ = limits[i];
+  limits_any_database_ = std::ranges::any_of(limits, [](uint64_t limit) { return limit != 0; });
+  protection_version_++;
+}
+
 size_t Keyspace::evictable_keys(KeyIndex from) const {
   size_t sum = 0;
-  for (const Database* d : evictable_) sum += from == KeyIndex::kAll ? d->size() : d->expires_size();
+  for (const Database* d : evictable_) sum += d->size(from);
   return sum;
 }
 

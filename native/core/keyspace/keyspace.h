@@ -184,7 +184,12 @@ class Keyspace : public AccessContext {
   size_t expire_fields(Database& db, size_t max, bool* looked);
   static constexpr size_t kMaxFields = 1024;
 
-  // Cluster mode: the number of keys in a hash slot, over all databases.
+  // Cluster mode: the totals of the hash slots [first, last] over all databases.
+  struct SlotSize {
+    size_t keys = 0, charge = 0;
+  };
+  [[nodiscard]] std::vector<SlotSize> slot_sizes(int first, int last) const;
+  // The number of keys in one slot.
   [[nodiscard]] size_t keys_in_slot(int slot) const {
     size_t n = 0;
     for (const auto& d : dbs_) {
@@ -201,8 +206,8 @@ class Keyspace : public AccessContext {
   [[nodiscard]] bool changes_may_be_slow() const {
     return observers.any(kObserveChanges) || snapshots_.active();
   }
-  // Stores the final collection of the hold's target.
-  void store_held_target(const Collection& c);
+  // Stores the final collection of the hold's target, whose value has been booked with the charge `booked`.
+  void store_held_target(const Collection& c, size_t booked);
   // Must be called before reading values without lookup_read().
   void complete_held_edit() const {
     if (hold_.target != nullptr) hold_.holder->complete_command();
@@ -226,10 +231,7 @@ class Keyspace : public AccessContext {
     return snapshots_.start(dbs_, target, wanted);
   }
   // Must be called before any copy of the whole data set, with or without a walk.
-  void announce_snapshot() {
-    complete_held_edit();
-    observers.each(kObserveDatabases, [](KeyObserver& o) { o.before_snapshot(); });
-  }
+  void announce_snapshot();
   Snapshots& snapshots() { return snapshots_; }
   [[nodiscard]] SnapshotMemory& snapshot_memory() const { return snapshots_.memory(); }
 
@@ -252,7 +254,10 @@ class Keyspace : public AccessContext {
   // The others, from which keys may be evicted.
   [[nodiscard]] std::span<Database* const> evictable_databases() const { return evictable_; }
   [[nodiscard]] bool protects_any_database() const { return evictable_.size() < dbs_.size(); }
-  // Grows whenever they change.
+  // database-maxmemory, for each database. 0: none.
+  void limit_databases(std::span<const uint64_t> limits);
+  [[nodiscard]] bool limits_any_database() const { return limits_any_database_; }
+  // Grows whenever the protected databases or the limits change.
   [[nodiscard]] uint32_t protection_version() const { return protection_version_; }
   // The number of keys that a policy may evict.
   [[nodiscard]] size_t evictable_keys(KeyIndex from) const;
@@ -430,6 +435,7 @@ class Keyspace : public AccessContext {
   uint64_t table_version_ = 1;
   Rng lfu_rng_;
   std::vector<Database*> evictable_;
+  bool limits_any_database_ = false;
   uint32_t protection_version_ = 0;
   std::vector<const KeyWriter*> open_writers_;  // checked builds only
   std::vector<Slice> event_fields_;             // named by the events that a KeyWriter has queued

@@ -21,18 +21,14 @@ void free_in_background(size_t objects, Release release) {
   });
 }
 
-void free_slot(SlotDicts* d) {
-  if (d == nullptr) return;
-  d->expires.clear([](Entry*) {});
-  d->keys.clear([](Entry* e) { value_destroy(e); });
-}
-
 }  // namespace
 
 void free_contents(Database::Contents&& contents) {
   const Database::Contents c = std::move(contents);
-  free_slot(c.single.get());
-  for (const auto& s : c.slots) free_slot(s.get());
+  c.for_each_slot([](SlotDicts& dicts) {
+    dicts.expires.clear([](Entry*) {});
+    dicts.keys.clear([](Entry* e) { value_destroy(e); });
+  });
 }
 
 void lazyfree_entry(Entry* e) {

@@ -38,13 +38,9 @@ bool RetainedSize::refine() {
 FlushedDatabase::FlushedDatabase(Database::Contents&& taken, SnapshotMemory* memory)
     : contents(std::move(taken)), size(memory, SnapshotCharge::Account::kFlushed) {
   size.add(contents.hash_deadlines.bytes());
-  if (contents.single != nullptr) unmeasured_.push_back(contents.single.get());
-  for (const auto& dicts : contents.slots) {
-    if (dicts == nullptr) continue;
-    unmeasured_.push_back(dicts.get());
-    size.add(mem_usable(dicts.get()));
-  }
-  if (!contents.slots.empty()) size.add(mem_usable(contents.slots.data()));
+  contents.for_each_slot([this](SlotDicts& dicts) { unmeasured_.push_back(&dicts); });
+  if (!contents.slots.empty())
+    size.add(contents.slots.bytes() + unmeasured_.size() * mem_good_size(sizeof(SlotDicts)));
 }
 
 FlushedDatabase::~FlushedDatabase() { lazyfree_contents(std::move(contents)); }

@@ -40,9 +40,8 @@ std::vector<const Entry*> sample_entries(const std::vector<const EntryDict*>& di
 
 std::vector<const Entry*> sample_database(const Database& db, size_t count) {
   std::vector<const EntryDict*> dicts;
-  for (int s = 0; s < db.slot_count(); s++) {
-    if (db.slot(s) != nullptr) dicts.push_back(&db.slot(s)->keys);
-  }
+  for (int s = db.next_with_dicts(0); s < Database::kSlots; s = db.next_with_dicts(s + 1))
+    dicts.push_back(&db.slot(s)->keys);
   return sample_entries(dicts, db.all_keys(), count);
 }
 
@@ -52,7 +51,7 @@ KeySample sample_keys(Keyspace& ks, const SlotMask& slots, KeyIndex index, const
   for (int id = 0; id < ks.databases(); id++) {
     const Database& db = ks.db(id);
     if (databases && !databases(db)) continue;
-    for (int s = 0; s < db.slot_count(); s++) {
+    for (int s = db.next_with_dicts(0); s < Database::kSlots; s = db.next_with_dicts(s + 1)) {
       const SlotDicts* const slot = slots[static_cast<size_t>(s)] ? db.slot(s) : nullptr;
       if (slot == nullptr || slot->dict(index).empty()) continue;
       keys += dicts.emplace_back(&slot->dict(index))->size();
@@ -66,6 +65,20 @@ KeySample sample_keys(Keyspace& ks, const SlotMask& slots, KeyIndex index, const
   // The value that a long command is writing must not be read.
   std::erase(sample, ks.hold().target);
   return {std::move(sample), keys, tables};
+}
+
+size_t directory_bytes_for(Keyspace& ks, const SlotMask& slots, const DatabaseFilter& databases) {
+  size_t bytes = 0;
+  for (int id = 0; ks.clustered() && id < ks.databases(); id++) {
+    const Database& db = ks.db(id);
+    if (databases && !databases(db)) continue;
+    size_t occupied = 0;
+    for (int s = db.next_with_dicts(0); s < Database::kSlots; s = db.next_with_dicts(s + 1)) {
+      if (slots[static_cast<size_t>(s)] && !db.slot(s)->keys.empty()) occupied++;
+    }
+    bytes += SlotDirectory::bytes_for(occupied);
+  }
+  return bytes;
 }
 
 TierableBytes estimate_tierable_bytes(const KeySample& sample) {

@@ -25,6 +25,9 @@ KeySample sample_keys(Keyspace& ks, const SlotMask& slots, KeyIndex index = KeyI
 // `count` random entries of one database, with repeats and hidden slots, or all if they are fewer.
 std::vector<const Entry*> sample_database(const Database& db, size_t count);
 
+// What the SlotDirectories of those databases would take on a node that has only these slots.
+size_t directory_bytes_for(Keyspace& ks, const SlotMask& slots, const DatabaseFilter& databases);
+
 // The bytes of the slots' strings that a tier can hold.
 struct TierableBytes {
   size_t resident = 0, cold = 0;

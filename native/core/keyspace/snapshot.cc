@@ -83,7 +83,7 @@ bool scan_dict(DictScan& scan, uint64_t until_us, const Visit& visit, const Paus
 
 bool belongs_to(const DictRef& ref, const Database::Contents& contents) {
   const SlotDicts* const dicts =
-      contents.slots.empty() ? contents.single.get() : contents.slots[static_cast<size_t>(ref.slot)].get();
+      contents.slots.empty() ? contents.single.get() : contents.slots.find(ref.slot);
   return dicts != nullptr && ref.dicts == dicts;
 }
 
@@ -259,9 +259,9 @@ std::unique_ptr<SnapshotWalk> Snapshots::start(std::vector<std::unique_ptr<Datab
     if (!target->wants_database(db->id())) continue;
     SnapshotTarget::Size& size = sizes[static_cast<size_t>(db->id())];
     // Includes the hidden slots of an import.
-    for (int slot = 0; slot < db->slot_count(); slot++) {
+    for (int slot = db->next_with_dicts(0); slot < Database::kSlots; slot = db->next_with_dicts(slot + 1)) {
       SlotDicts* const dicts = db->mutable_slot(slot);
-      if (dicts == nullptr || dicts->keys.empty() || (wanted && !wanted(slot))) continue;
+      if (dicts->keys.empty() || (wanted && !wanted(slot))) continue;
       const unsigned bit = find_free_bit(*dicts);
       if (bit == kMost) return nullptr;
       walk->scans_.push_back({{dicts, slot, nullptr}, walk.get(), db->id(), bit, 0});

@@ -288,7 +288,9 @@ void Reactor::finish_turn() {
   // With durable-replication, a replica that holds back a reply must ask its primary for the commit offset.
   // This sends the request.
   if (engine_->core.commits.enabled && engine_->committer.has_unrequested_wait()) deliver();
-  if (more || events_.has_unread() || reader_.has_requests() || connections_.has_closed()) poller_->wake();
+  if (more || events_.has_unread() || reader_.has_requests() || reader_.has_waiting_input() ||
+      connections_.has_closed())
+    poller_->wake();
   turn_.number++;
   turn_.running = false;
   // While I/O threads have all busy sockets, polling would only take CPU time from them.

@@ -127,7 +127,7 @@ class Reactor final : private ConnectionHandler {
                       &connections_,
                       &replica_feed_};
   ReadAhead read_ahead_{&engine_->core, &stats_, &events_, &connections_};
-  RequestReader reader_{{engine_->core, engine_->dispatcher, engine_->held},
+  RequestReader reader_{{engine_->core, engine_->aof, engine_->dispatcher, engine_->held},
                         &turn_,
                         &stats_,
                         &events_,

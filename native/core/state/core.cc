@@ -41,6 +41,13 @@ size_t Client::transaction_memory() const {
   return n;
 }
 
+void Core::book_database_stats(int db) {
+  database_stats.enter(db, {.commands = counters.commands_processed,
+                            .ns = counters.eventloop_cmd_ns,
+                            .hits = keyspace.stats.hits,
+                            .misses = keyspace.stats.misses});
+}
+
 void Core::update_clock() {
   wall_us = clock.unix_us(kvasir::wall_us());
   wall_ms = wall_us / 1000;

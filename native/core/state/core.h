@@ -47,6 +47,7 @@
 #include "state/requests/pending.h"
 #include "state/requests/transaction.h"
 #include "state/server_clock.h"
+#include "state/stats/database_stats.h"
 #include "state/stats/error_stats.h"
 #include "state/stats/hot_keys.h"
 #include "state/stats/slot_stats.h"
@@ -268,6 +269,7 @@ class Core {
   // `stream` is the replication log.
   Core(int databases, bool clustered, Signals* signals, Hooks* hooks, ReplicationLog* stream)
       : keyspace(databases, clustered, signals),
+        database_stats(databases),
         hooks(hooks),
         waiting(&keyspace),
         watched(&keyspace),
@@ -282,6 +284,14 @@ class Core {
   Settings settings;
   ModuleDialects dialects;
   Counters counters;
+  DatabaseStats database_stats;
+  // The commands from now on count for this database.
+  void run_in_database(int db) {
+    if (db != database_stats.running()) [[unlikely]]
+      book_database_stats(db);
+  }
+  // The same, and brings all of database_stats up to date.
+  [[gnu::noinline]] void book_database_stats(int db);
   Hooks* hooks;
   Executor* executor = nullptr;
   search::Catalog* search = nullptr;              // the engine's

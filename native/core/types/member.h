@@ -62,6 +62,7 @@ struct MemberTraits {
   using Elem = Member*;
   static Slice key(Elem e) { return e->bytes(); }
   static uint64_t hash(const Slice& s) { return hash_bytes(s); }
+  static size_t weight(const Member* m) { return m->bytes().size; }
 };
 using MemberDict = Dict<MemberTraits>;
 

@@ -113,6 +113,11 @@ struct CollectionOps {
   size_t (*free_effort)(CollectionView c);
   // Memory usage in bytes, extrapolated from `samples` elements.
   size_t (*bytes)(CollectionView c, size_t samples);
+  // What it counts for in its database (keyspace/charge.h). Every write calls this twice, so it must not
+  // visit the elements. Only a write may change it.
+  size_t (*charge)(CollectionView c);
+  // The same from the elements, to check a running total. nullptr: there is nothing to check.
+  size_t (*recount)(CollectionView c);
   // Mixes the collection into a DEBUG DIGEST, as Valkey does.
   void (*mix)(CollectionView c, Sha1::Digest* digest);
   // The cost of delivering the collection to a snapshot, roughly in hash table elements. 0: it cannot be

@@ -1,3 +1,4 @@
+import { databaseLimits } from '../database-limits.js';
 import {
   bool,
   choice,
@@ -43,6 +44,11 @@ export const memory = [
   special('noeviction-databases', databaseNumbers, {
     description:
       'Numbers of the databases whose keys are [never evicted](../guides/cache.md#keys-that-must-not-be-evicted).',
+    origin: 'kvasir',
+  }),
+  special('database-maxmemory', databaseLimits, {
+    description:
+      '[Limits](memory.md#limits-of-databases) on single databases, as in `* 64mb 0 none 100-199 1gb`. Needs `maxmemory`. Each value is merged into the previous one.',
     origin: 'kvasir',
   }),
   choice('value-compression', VALUE_COMPRESSIONS, 'no', {

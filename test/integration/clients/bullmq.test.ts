@@ -87,6 +87,26 @@ test('jobs and their locks in a protected database survive a cache flood', async
   expect(await figure(cache, 'evicted_keys')).toBeGreaterThan(1000);
 });
 
+test("a queue that has filled its database's limit refuses new jobs, and still drains", async () => {
+  const admin = await server.connect();
+  await admin.send('CONFIG', 'SET', 'maxmemory', '64mb', 'database-maxmemory', '3 200kb');
+  onTestFinished(
+    async () => void (await admin.send('CONFIG', 'SET', 'database-maxmemory', '', 'maxmemory', 0)),
+  );
+  const limited = { connection: { ...connection, db: 3 } };
+  const jobs = closing(new Queue('full', limited));
+  const add = () => jobs.add('job', { text: 'x'.repeat(2000) }, { removeOnComplete: true });
+  let added = 0;
+  await expect(async () => {
+    for (; added < 1000; added++) await add();
+  }).rejects.toThrow(/OOM .*database-maxmemory/);
+  await completed(
+    added,
+    worker('full', async () => {}, limited),
+  );
+  await add();
+});
+
 test('many jobs and workers: each job is done once and keeps its result', async () => {
   const jobs = queue('many');
   const runs = new Map<number, number>();

@@ -109,7 +109,8 @@ test('parameters survive the configuration file', () => {
   const fixed = ['dir', 'logfile', 'cluster-enabled', 'import-mode-client'];
   // Most combinations of a group's or a tier's parameters are refused, and so are most numbers of databases.
   const varied = parameters.filter(
-    ({ name }) => !fixed.includes(name) && !/^failover-|\btier\b|^debug-force-|^noeviction-/.test(name),
+    ({ name }) =>
+      !fixed.includes(name) && !/^failover-|\btier\b|^debug-force-|^noeviction-|^database-/.test(name),
   );
   for (let round = 0; round < 150; round++) {
     const config = loaded('');

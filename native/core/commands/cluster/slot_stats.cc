@@ -10,17 +10,36 @@ namespace kvasir {
 
 namespace {
 
-enum class Metric : uint8_t { kKeys, kCpu, kBytesIn, kBytesOut };
+enum class Metric : uint8_t { kKeys, kCpu, kBytesIn, kBytesOut, kMemory };
 
 constexpr std::pair<const char*, Metric> kMetrics[] = {{"key-count", Metric::kKeys},
                                                        {"cpu-usec", Metric::kCpu},
                                                        {"network-bytes-in", Metric::kBytesIn},
-                                                       {"network-bytes-out", Metric::kBytesOut}};
+                                                       {"network-bytes-out", Metric::kBytesOut},
+                                                       {"memory-bytes", Metric::kMemory}};
 
-uint64_t value_of(const Core& core, int slot, Metric metric) {
+// The metrics that cost time to collect are reported only while collection is enabled. Valkey has no
+// memory-bytes, so that is reported only if the request names it.
+bool is_reported(const Core& core, Metric metric, Metric named) {
+  if (metric == Metric::kMemory) return named == metric;
+  return metric == Metric::kKeys || core.slot_stats.on();
+}
+
+struct SlotSizes {
+  SlotSizes(const Keyspace& ks, int first_slot, int last)
+      : first(first_slot), all(ks.slot_sizes(first, last)) {}
+  [[nodiscard]] Keyspace::SlotSize of(int slot) const { return all[static_cast<size_t>(slot - first)]; }
+
+  int first;
+  std::vector<Keyspace::SlotSize> all;
+};
+
+uint64_t value_of(const Core& core, const SlotSizes& sizes, int slot, Metric metric) {
   switch (metric) {
     case Metric::kKeys:
-      return core.keyspace.keys_in_slot(slot);
+      return sizes.of(slot).keys;
+    case Metric::kMemory:
+      return sizes.of(slot).charge;
     case Metric::kCpu:
       return core.slot_stats.of(slot).cpu_us;
     case Metric::kBytesIn:
@@ -31,19 +50,19 @@ uint64_t value_of(const Core& core, int slot, Metric metric) {
   return 0;
 }
 
-void reply_slots(const Call& call, const std::vector<int>& slots) {
+void reply_slots(const Call& call, const SlotSizes& sizes, const std::vector<int>& slots, Metric named) {
   Reply& reply = call.reply();
   const Core& core = call.core;
+  const auto reported = [&](const auto& metric) { return is_reported(core, metric.second, named); };
   reply.array(static_cast<int64_t>(slots.size()));
   for (const int slot : slots) {
     reply.array(2);
     reply.integer(slot);
-    // The metrics that cost time to collect are reported only while collection is enabled.
-    const size_t metric_count = core.slot_stats.on() ? std::size(kMetrics) : 1;
-    reply.map(static_cast<int64_t>(metric_count));
-    for (size_t i = 0; i < metric_count; i++) {
-      reply.bulk(kMetrics[i].first);
-      reply.integer(static_cast<int64_t>(value_of(core, slot, kMetrics[i].second)));
+    reply.map(std::ranges::count_if(kMetrics, reported));
+    for (const auto& metric : kMetrics) {
+      if (!reported(metric)) continue;
+      reply.bulk(metric.first);
+      reply.integer(static_cast<int64_t>(value_of(core, sizes, slot, metric.second)));
     }
   }
 }
@@ -74,14 +93,14 @@ void range(const Call& call) {
   if (first > last) {
     return call.reply().errorf("ERR Start slot number %d is greater than end slot number %d", first, last);
   }
-  reply_slots(call, our_slots(call.core, first, last));
+  reply_slots(call, SlotSizes(call.ks(), first, last), our_slots(call.core, first, last), Metric::kKeys);
 }
 
 // ORDERBY metric [LIMIT n] [ASC | DESC]
 void ordered(const Call& call) {
   const auto* metric = std::find_if(std::begin(kMetrics), std::end(kMetrics),
                                     [&](const auto& m) { return equals_nocase(call.arg(3), m.first); });
-  if (metric == std::end(kMetrics) || (metric->second != Metric::kKeys && !call.core.slot_stats.on())) {
+  if (metric == std::end(kMetrics) || !is_reported(call.core, metric->second, metric->second)) {
     return call.reply().error("ERR Unrecognized sort metric for ORDERBY.");
   }
   int64_t limit = Database::kSlots;
@@ -104,9 +123,10 @@ void ordered(const Call& call) {
       return call.reply().error("ERR Multiple filters of the same type are disallowed.");
     }
   }
+  const SlotSizes sizes(call.ks(), 0, Database::kSlots - 1);
   std::vector<std::pair<uint64_t, int>> values;
   for (const int slot : our_slots(call.core, 0, Database::kSlots - 1)) {
-    values.emplace_back(value_of(call.core, slot, metric->second), slot);
+    values.emplace_back(value_of(call.core, sizes, slot, metric->second), slot);
   }
   // Ties go to the lower slot, in both directions.
   std::sort(values.begin(), values.end(), [&](const auto& a, const auto& b) {
@@ -117,7 +137,7 @@ void ordered(const Call& call) {
   std::vector<int> slots;
   slots.reserve(values.size());
   for (const auto& [value, slot] : values) slots.push_back(slot);
-  reply_slots(call, slots);
+  reply_slots(call, sizes, slots, metric->second);
 }
 
 void slot_stats_command(Call& call) {

@@ -1,4 +1,5 @@
-// CLIENT CAPA, GETNAME, SETNAME, SETINFO, REPLY, NO-EVICT, NO-TOUCH, IMPORT-SOURCE: the client's own state.
+// CLIENT CAPA, GETNAME, SETNAME, SETINFO, REPLY, NO-EVICT, NO-LIMIT, NO-TOUCH, IMPORT-SOURCE: the client's
+// own state.
 #include "commands/connection/client_attributes.h"
 #include "commands/connection/client_commands.h"
 #include "commands/handlers.h"
@@ -83,6 +84,13 @@ void no_evict_command(Call& call) {
   call.reply().ok();
 }
 
+void no_limit_command(Call& call) {
+  bool on = false;
+  if (!parse_switch(call, &on)) return;
+  call.client.flags.no_limit = on;
+  call.reply().ok();
+}
+
 void no_touch_command(Call& call) {
   bool on = false;
   if (!parse_switch(call, &on)) return;
@@ -110,6 +118,7 @@ void register_client_state_commands(HandlerMap& map) {
   map["client|setinfo"] = setinfo_command;
   map["client|reply"] = reply_command;
   map["client|no-evict"] = no_evict_command;
+  map["client|no-limit"] = no_limit_command;
   map["client|no-touch"] = no_touch_command;
   map["client|import-source"] = import_source_command;
 }

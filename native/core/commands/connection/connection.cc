@@ -209,6 +209,7 @@ void reset_command(Call& call) {
   c.flags.reply_skip_next = false;
   c.flags.no_touch = false;
   c.flags.no_evict = false;
+  c.flags.no_limit = false;
   c.flags.import_source = false;
   call.reply().status("RESET");
 }

@@ -129,12 +129,13 @@ void restore_command(Call& call) {
     return reply.error("ERR " +
                        rdb_unsupported_message(&key, static_cast<uint64_t>(db.id()), in.unsupported));
   }
-  if (in.out_of_memory) return reply.error(kNoMemoryRoom);
+  if (in.out_of_memory) return reply.error(memory_room_error(call));
   if (loaded != RdbLoaded::kOk) {
     call.core.log(LogLevel::kVerbose, "Internal error in RDB reading offset %zu -> %s",
                   payload.size - kPayloadFooterBytes - in.left(), in.refusal());
     return reply.error("ERR Bad data format");
   }
+  if (!check_database_limit(call, value_charge(*e))) return ks.free_entry(e, true);
   KeyWriter key = write_key(call, k, Lookup::kRaw);
   if (expires && ks.deadline_passed(deadline_ms)) {
     ks.free_entry(e, false);

@@ -379,12 +379,16 @@ void Sort::store() {
   const size_t most = o_.get.empty() ? SIZE_MAX : memory_room(call_, 0);
   int64_t room =
       std::max(static_cast<int64_t>(std::min<size_t>(most, INT64_MAX)), call_.core.settings.maxmemory);
+  const size_t limit = database_value_limit(call_);
+  const bool is_limit_tighter = limit < static_cast<size_t>(room);
+  if (is_limit_tighter) room = static_cast<int64_t>(limit);
   results([&](const SortValue& v) {
     if (room >= 0) room -= static_cast<int64_t>(v.text.size) + 1;
     if (room >= 0) list_push(list, ListEnd::kTail, {v.text, v.buffer}, limits);
   });
   if (room < 0) {
     value_destroy(Entry::make_collection(k.key, Type::kList, list));
+    if (is_limit_tighter) return call_.reply().error(memory_room_error(call_));
     return call_.reply().error("OOM command not allowed when its result is larger than 'maxmemory'.");
   }
   list_settle(list, limits);

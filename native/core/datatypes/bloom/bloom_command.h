@@ -36,7 +36,7 @@ inline uint64_t affordable_bytes(const Call& call, uint64_t present, size_t requ
 }
 // Like check_status(), for an operation that was limited to affordable_bytes().
 inline bool check_status(const Call& call, Status status, uint64_t affordable) {
-  return status == Status::kTooLarge && affordable < max_bytes(call) ? fail(call, kNoMemoryRoom)
+  return status == Status::kTooLarge && affordable < max_bytes(call) ? fail(call, memory_room_error(call))
                                                                      : check_status(call, status);
 }
 

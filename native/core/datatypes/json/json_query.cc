@@ -40,7 +40,7 @@ bool report_parse_error(const Call& call, const Parsed& parsed) {
     case Parsed::Status::kTooLarge:
       return fail(call, kTooLarge);
     case Parsed::Status::kOutOfMemory:
-      return fail(call, kNoMemoryRoom);
+      return fail(call, memory_room_error(call));
     case Parsed::Status::kTooDeep:
       error = too_deep(call);
       break;
@@ -299,7 +299,7 @@ bool Query::check_memory(const AdditionAt& addition, size_t* planned) const {
   // The sum over several paths must not be a rough one.
   const size_t bytes = predict_memory(root_, selection(), addition, room, planned != nullptr);
   if (planned != nullptr) *planned += bytes;
-  return bytes <= room || fail(call_, kNoMemoryRoom);
+  return bytes <= room || fail(call_, memory_room_error(call_));
 }
 
 }  // namespace kvasir::json

@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "base/math/numbers.h"
+#include "commands/memory_room.h"
 #include "datatypes/string/descriptor.h"
 #include "datatypes/string/string_value.h"
 #include "types/bitmap/bitmap.h"
@@ -47,7 +48,7 @@ namespace {
 
 void setbit_command(Call& call) {
   uint64_t offset;
-  if (!parse_bit_offset(call, 2, 0, &offset)) return;
+  if (!parse_bit_offset(call, 2, 0, &offset) || !check_database_limit(call, offset / 8)) return;
   int64_t value;
   if (!parse_i64(call.arg(3), &value) || (value & ~1) != 0) {
     return call.reply().error("ERR bit is not an integer or out of range");

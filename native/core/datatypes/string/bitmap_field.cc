@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/math/numbers.h"
+#include "commands/memory_room.h"
 #include "datatypes/string/bitmap.h"
 #include "datatypes/string/descriptor.h"
 #include "datatypes/string/string_value.h"
@@ -156,6 +157,7 @@ void bitfield_generic(Call& call, bool read_only) {
     return;
   }
   if (read_only) return call.reply().error("ERR BITFIELD_RO only supports the GET subcommand");
+  if (!check_database_limit(call, last_written / 8)) return;
 
   KeyWriter key = write_key(call, k);
   if (!check_type(call, key, Type::kString)) return;

@@ -5,6 +5,7 @@
 #include "base/math/numbers.h"
 #include "base/strings/copy.h"
 #include "commands/cold_keys.h"
+#include "commands/memory_room.h"
 
 namespace kvasir {
 
@@ -98,7 +99,8 @@ void name_encoding(Entry* e, bool had_deadline, bool has_deadline) {
   const bool has = deadline_ms != kNoExpiry;
   Entry* e;
   if (old != nullptr && old->type() == Type::kString && (!has || old->has_expiry_slot()) &&
-      !old->is_cold_or_compressed() && overwrite_in_place(call.core, key.edit_string(), v)) {
+      !old->is_cold_or_compressed() &&
+      key.resize_string([&](Entry* edited) { return overwrite_in_place(call.core, edited, v); })) {
     if (had || has) key.set_expire(deadline_ms);
     e = key.edit_string();
   } else {
@@ -180,15 +182,18 @@ void store_string(const Call& call, KeyWriter& key, int value_arg, int64_t deadl
 char* resize_string(KeyWriter& key, size_t size) {
   Entry* old = key.edit_string();
   if (old->has_buffer()) {
-    StrBuf* b = StrBuf::ensure_capacity(old->buffer(), size);
-    b->set_size(size);
-    old->set_buffer(b);
-    return b->data();
+    return key.resize_string([size](Entry* e) {
+      e->set_buffer(StrBuf::ensure_capacity(e->buffer(), size));
+      e->buffer()->set_size(size);
+      return e->buffer()->data();
+    });
   }
   if (old->embedded() && size <= Entry::kMaxEmbedded && size <= old->embedded_capacity()) {
-    old->set_embedded_size(size);
-    old->set_encoding(Encoding::kRaw);
-    return old->embedded_data();
+    return key.resize_string([size](Entry* e) {
+      e->set_embedded_size(size);
+      e->set_encoding(Encoding::kRaw);
+      return e->embedded_data();
+    });
   }
   char tmp[24];
   const Slice bytes = old->string_value(tmp);
@@ -224,9 +229,11 @@ StringEditor::StringEditor(KeyWriter& key, size_t size)
   if (!key.exists()) {
     data_ = add_raw_string(key, size_);
   } else if (Entry* e = edit_part_of_string(key); e->has_buffer() && e->buffer()->pinned()) {
-    StrBuf* const buffer = StringPin::ensure_capacity(e->buffer(), size_);
-    buffer->set_size(size_);
-    e->set_buffer(buffer);
+    StrBuf* const buffer = key.resize_string([this](Entry* edited) {
+      edited->set_buffer(StringPin::ensure_capacity(edited->buffer(), size_));
+      edited->buffer()->set_size(size_);
+      return edited->buffer();
+    });
     data_ = buffer->data();
     pinned_ = buffer;
   } else {
@@ -254,7 +261,7 @@ bool check_string_size(const Call& call, int64_t size, size_t more) {
     call.reply().error("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
     return false;
   }
-  return true;
+  return check_database_limit(call, static_cast<size_t>(total));
 }
 
 }  // namespace kvasir

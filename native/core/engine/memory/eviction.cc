@@ -207,6 +207,11 @@ bool Eviction::is_suspended() const {
          core_.pauses.scope() != PauseScope::kNone || core_.cannot_commit();
 }
 
+uint64_t Eviction::run_deadline_us(uint64_t at_least_us) const {
+  const uint64_t limit_us = std::max(time_limit_us(core_.settings.maxmemory_eviction_tenacity), at_least_us);
+  return limit_us == kNoTimeLimit ? kNoTimeLimit : mono_us() + limit_us;
+}
+
 bool Eviction::pick(EvictionSampler& sampler) {
   return sampler.pick(core_.settings.eviction, static_cast<size_t>(core_.settings.maxmemory_samples), &pick_);
 }
@@ -237,7 +242,7 @@ void Eviction::evict_crowding_keys(uint64_t clients_us) {
   while (tier.is_crowded() && lazyfree_stats().pending == 0 && bytes_over_limit() > 0 &&
          mono_us() - began_us <= limit_us) {
     if (!pick(immovable_sampler_) || !tier.is_idler_than_strings(*pick_.db->find(pick_.ref()))) return;
-    tier.note_displaced(static_cast<size_t>(std::max<int64_t>(evict_key(pick_, false), 0)));
+    tier.note_displaced(evict_picked(false));
   }
 }
 
@@ -291,6 +296,10 @@ EvictResult Eviction::reduce(size_t over, Budget budget) {
 EvictResult Eviction::evict(size_t bytes, uint64_t limit_us) {
   const uint64_t began_us = mono_us();
   backlog_.is_out_of_time = false;
+  if (core_.keyspace.limits_any_database()) {
+    sampler_.forget_fullest();
+    resident_sampler_.forget_fullest();
+  }
   const bool frees_file = parts_.tier != nullptr && parts_.tier->state() == Tier::State::kFull;
   const bool spares_cold = parts_.tier != nullptr && !parts_.tier->may_evict_cold_keys();
   // Counts only memory freed in the keyspace. Propagation and invalidations may allocate more than a deletion
@@ -310,7 +319,7 @@ EvictResult Eviction::evict(size_t bytes, uint64_t limit_us) {
     // A forced tier also moves strings that take no less memory when they are cold.
     const bool may_move = parts_.tier != nullptr && !frees_file && !parts_.tier->is_forced();
     size_t key_bytes = may_move ? parts_.tier->move_key(*pick_.db, pick_.ref()) : 0;
-    if (key_bytes == 0) key_bytes = static_cast<size_t>(std::max<int64_t>(evict_key(pick_, frees_file), 0));
+    if (key_bytes == 0) key_bytes = evict_picked(frees_file);
     freed += key_bytes;
     if (core_.keyspace.adaptive != nullptr) core_.keyspace.adaptive->on_evicted(key_bytes);
     backlog_.due_bytes -= std::min(backlog_.due_bytes, key_bytes);
@@ -343,6 +352,14 @@ bool Eviction::await_frees() {
   return done != nullptr;
 }
 
+size_t Eviction::evict_picked(bool frees_file) {
+  evicted_++;
+  const int64_t freed = evict_key(pick_, frees_file);
+  // The database may no longer be the fullest.
+  if (pick_.db->index_bytes > 0) core_.search->book_index_bytes(pick_.db->id());
+  return static_cast<size_t>(std::max<int64_t>(freed, 0));
+}
+
 int64_t Eviction::evict_key(const EvictionSampler::Pick& pick, bool frees_file) {
   // Every eviction passes here.
   CHECK(!pick.db->is_protected());
@@ -367,7 +384,7 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick, bool frees_file) 
   const int64_t freed = before - counted();
   if (timed) parts_.latency.sample("eviction-del", static_cast<int64_t>(mono_us() - began_us));
   ks.stats.evicted++;
-  evicted_++;
+  core_.database_stats.of(pick.db->id()).evictions++;
   key.changed_uncounted();
   // Unlike an expired key, an evicted one would come back from the RDB file.
   ks.count_unsaved(1);

@@ -82,6 +82,13 @@ class Eviction {
   // Whether run_slice() should be called at the end of the turn.
   [[nodiscard]] bool running() const { return running_; }
 
+  // The primary decides what to evict, or the data must not change now.
+  [[nodiscard]] bool is_suspended() const;
+  // The mono_us() at which a run that begins now must end.
+  [[nodiscard]] uint64_t run_deadline_us(uint64_t at_least_us) const;
+  // Returns the bytes freed in the keyspace and in search indexes, or in a tier's full file.
+  int64_t evict_key(const EvictionSampler::Pick& pick, bool frees_file);
+
   // Refreshes Keyspace::evictable_key_bytes, once a second or when the evictable keys have halved or doubled.
   // Commands cannot take that sample themselves, because they may be in the middle of an edit.
   void sample_evictable_keys();
@@ -126,16 +133,14 @@ class Eviction {
   // Takes the current excess, and evicts keys for what other means cannot free.
   EvictResult reduce(size_t over, Budget budget);
   EvictResult evict(size_t bytes, uint64_t limit_us);
-  // The primary decides what to evict, or the data must not change now.
-  [[nodiscard]] bool is_suspended() const;
   // Sets pick_. Returns false if there is no candidate.
   bool pick(EvictionSampler& sampler);
   bool pick_resident_first();
   [[nodiscard]] bool must_compare_deadlines() const;
   // Whether eviction must wait for the background thread. Begins or ends that wait.
   bool await_frees();
-  // Returns the bytes freed in the keyspace and in search indexes, or in a tier's full file.
-  int64_t evict_key(const EvictionSampler::Pick& pick, bool frees_file);
+  // evict_key() for pick_.
+  size_t evict_picked(bool frees_file);
   EvictResult note(EvictResult result);
 
   Core& core_;
@@ -148,7 +153,7 @@ class Eviction {
   Backlog backlog_;
   EvictionRule backlog_rule_;                          // the policy under which it began
   size_t least_refused_input_ = SIZE_MAX;              // SIZE_MAX: no request waits
-  uint64_t evicted_ = 0;                               // unlike the statistic, never reset
+  uint64_t evicted_ = 0;                               // for maxmemory; unlike the statistic, never reset
   std::unordered_map<uint64_t, ImportStart> imports_;  // by client id
   size_t sampled_keys_ = 0;
   int64_t sampled_s_ = 0;

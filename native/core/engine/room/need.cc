@@ -86,7 +86,8 @@ Need need_of_slots(Core& core, const SlotMask& slots, const DatabaseFilter& data
   Keyspace& ks = core.keyspace;
   const KeySample sample = sample_keys(ks, slots, KeyIndex::kAll, databases);
   const auto keys = static_cast<double>(estimate_slot_memory(ks, slots, KeyIndex::kAll, databases));
-  const double stored = std::min(keys + index_bytes_of(core, slots, databases),
+  const auto directories = static_cast<double>(directory_bytes_for(ks, slots, databases));
+  const double stored = std::min(keys + directories + index_bytes_of(core, slots, databases),
                                  static_cast<double>(used_memory() + TierFile::current_cold_bytes()));
   const Expansion expansion = expansion_of(sample);
   const TierableBytes tierable = estimate_tierable_bytes(sample);
@@ -95,7 +96,7 @@ Need need_of_slots(Core& core, const SlotMask& slots, const DatabaseFilter& data
   return {.plain = plain,
           .compressed = stored + expansion.without_dictionary,
           .with_dictionary = stored,
-          .tierable = static_cast<double>(tierable.resident + tierable.cold),
+          .tierable = std::min(plain, static_cast<double>(tierable.resident + tierable.cold)),
           .expiring = keys > 0 ? plain * std::min(1.0, expiring / keys) : 0};
 }
 
@@ -145,7 +146,8 @@ size_t NeedEstimate::new_table_bytes(DatabaseTotals& database, Slice key) const 
   if (!target_.is_clustered || database.is_occupied) return 0;
   const auto slot = static_cast<size_t>(key_slot(key));
   if (database.slots[slot]) return 0;
-  const size_t directory = database.slots.none() ? Database::kSlots * sizeof(void*) : 0;
+  const size_t slots = database.slots.count();
+  const size_t directory = SlotDirectory::bytes_for(slots + 1) - SlotDirectory::bytes_for(slots);
   database.slots.set(slot);
   return directory + mem_good_size(sizeof(SlotDicts)) + sizeof(dict::Bucket);
 }

@@ -7,6 +7,7 @@
 #include "engine/cluster/group.h"
 #include "engine/cluster/redirect.h"
 #include "engine/dispatcher.h"
+#include "engine/memory/database_limits.h"
 #include "engine/stats/command_stats.h"
 #include "state/clients/acl.h"
 #include "state/core.h"
@@ -259,7 +260,13 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
   // A script that has already written may exceed maxmemory, so that it is not aborted halfway.
   if (execution_->out_of_memory && !written_ && !replaying && (cmd->flags & kCmdDenyoom) != 0 &&
       (flags_ & kProgramAllowOom) == 0) {
+    core_.database_stats.of(runner_->client.db).refusals++;
     return kNoMemoryRoom;
+  }
+  if (core_.keyspace.limits_any_database() && !written_ && !execution_->changed && !replaying &&
+      (flags_ & kProgramAllowOom) == 0 &&
+      parts_.limits.refuses_command(execution_->client, runner_->client.db, *cmd, argv, cmd->flags)) {
+    return kNoDatabaseRoom;
   }
   if (const char* const error = script_memory_error(core_, *execution_, *cmd)) return error;
   return redirect_error(p);

@@ -21,6 +21,7 @@ namespace kvasir {
 
 class Admission;
 class CommandStats;
+class DatabaseLimits;
 class Dispatcher;
 
 // Flags from a script's shebang line ("#!lua flags=no-writes"). The values must match src/scripting/flags.ts.
@@ -69,6 +70,7 @@ class Scripts {
   struct Parts {
     Admission& admission;
     Dispatcher& dispatcher;
+    DatabaseLimits& limits;
     CommandStats& stats;
   };
 

@@ -94,6 +94,7 @@ void SlicedJob::end(CommandStats& stats) {
         c.sliced.slot,
         {.cpu_us = cost.ns / 1000, .bytes_in = cost.request_bytes, .bytes_out = cost.reply_bytes});
   }
+  core_.database_stats.of(c.db).ns += run_ns_;
   stats.log_command(c, *c.last_command, request.args(), 0, cost);
   stats.count_errors(reply_, const_cast<Command*>(c.last_command));
   stats.count_ended_wait(c, cost.ns);

@@ -23,6 +23,7 @@ void CommandStats::count_ended_wait(Client& c, uint64_t run_ns) {
   count_errors(c, nullptr);
   c.commands++;
   core_.counters.commands_processed++;
+  core_.database_stats.count_command(c.db);
 }
 
 void CommandStats::count_errors(Reply& reply, Command* command) {

@@ -91,6 +91,7 @@ void AdaptivePolicy::begin_tick() {
   memory_due_ =
       maxmemory_ == 0 ? INT64_MAX : static_cast<int64_t>(used + maxmemory_ / ReuseModel::kTicksPerTurnover);
   minute_due_ = ks_.lfu_clock + kMaxTickMinutes;
+  evicted_for_limit_.clear();
   if (has_evicted_) evicted_.resize(keys * kEvictedPerResident, maxmemory_ / 100 * kEvictedKeysPercent);
 }
 
@@ -183,6 +184,15 @@ void AdaptivePolicy::on_evicted(size_t freed_bytes) {
   memory_due_ -= static_cast<int64_t>(freed_bytes);
   tick_if_due();
   if (is_weighing_due_) weigh_collections();
+}
+
+// A limited database turns over long before the server does, and its keys must still differ in age.
+void AdaptivePolicy::on_evicted_for_limit(const Database& db, size_t charge) {
+  // A tiny database must not make the clock race for all others.
+  constexpr size_t kMaxSpeedup = 1024;
+  const size_t turnover = std::max(db.limit(), maxmemory_ / kMaxSpeedup);
+  if ((evicted_for_limit_[db.id()] += charge) >= turnover / ReuseModel::kTicksPerTurnover) keys_left_ = 0;
+  on_evicted(charge);
 }
 
 uint32_t AdaptivePolicy::initial_stamp(int64_t idle_s) const {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <unordered_map>
 
 #include "keyspace/adaptive/collection_favour.h"
 #include "keyspace/adaptive/evicted_keys.h"
@@ -42,6 +43,8 @@ class AdaptivePolicy {
   void on_evict(const Database& db, uint64_t hash, const Entry& e);
   // Keys were evicted or moved to a tier. No KeyWriter is open.
   void on_evicted(size_t freed_bytes);
+  // The same for keys that were evicted for their database's limit.
+  void on_evicted_for_limit(const Database& db, size_t charge);
   void on_delete_missing(const Database& db, uint64_t hash);
 
   // The access bits of a key without a history, which has been idle for `idle_s` elsewhere.
@@ -85,6 +88,7 @@ class AdaptivePolicy {
   int64_t keys_left_ = 0;
   int64_t memory_due_ = 0;  // a level of used_memory, which evictions lower
   uint32_t minute_due_ = 0;
+  std::unordered_map<int, size_t> evicted_for_limit_;  // by database: the charges evicted in this tick
 };
 
 }  // namespace kvasir

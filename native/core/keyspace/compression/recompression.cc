@@ -53,7 +53,7 @@ bool Recompression::takes(const Database& db, const Entry& e) const {
 bool Recompression::step(const Keyspace& ks, Database& db, uint64_t until_us) {
   DCHECK(!ks.has_open_writer());
   std::vector<Entry*> chain;
-  for (; slot_ < db.slot_count(); slot_++, cursor_ = 0) {
+  for (; slot_ < Database::kSlots; slot_ = db.next_with_dicts(slot_ + 1), cursor_ = 0) {
     SlotDicts* const dicts = db.mutable_slot(slot_);
     if (dicts == nullptr) continue;
     do {

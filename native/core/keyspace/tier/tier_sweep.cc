@@ -119,7 +119,7 @@ MemoryShares TierSweep::sample(const EvictionRule& rule) {
 SlotDicts* TierSweep::find_dicts() {
   for (; db_ < ks_.databases(); db_++, slot_ = 0, cursor_ = 0) {
     Database& db = ks_.db(db_);
-    for (; slot_ < db.slot_count(); slot_++, cursor_ = 0) {
+    for (; slot_ < Database::kSlots; slot_ = db.next_with_dicts(slot_ + 1), cursor_ = 0) {
       SlotDicts* const dicts = db.mutable_slot(slot_);
       if (dicts != nullptr && !dicts->keys.empty()) return dicts;
     }

@@ -155,6 +155,7 @@ class Connection final : public Client, public Pollable {
   bool retry_write = false;           // see ReplyWriter::on_writable()
   bool handshaking = false;           // TLS
   bool unread = false;                // see SocketEvents::mark_unread()
+  bool awaits_read_share = false;     // see ReadShares
   bool throttled = false;             // see SocketEvents::throttle()
   bool has_backlog = false;           // the socket may still hold input that a throttle has delayed
   bool read_was_delayed = false;      // the server has delayed the last read's requests, so they get no BUSY

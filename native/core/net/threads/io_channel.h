@@ -57,9 +57,10 @@ class IoChannel : public std::enable_shared_from_this<IoChannel> {
       : connection(c), thread(owner), socket_(&c->socket), parser_(&c->parser) {}
 
   // --- main thread ---
-  Connection* connection;         // nullptr once the connection has its socket and parser back, or is closed
-  IoThread* const thread;         // valid until detach()
-  bool last_read_filled = false;  // of the last Input that was collected
+  Connection* connection;          // nullptr once the connection has its socket and parser back, or is closed
+  IoThread* const thread;          // valid until detach()
+  bool is_input_deferred = false;  // its kInput report has come, but was not admitted
+  bool last_read_filled = false;   // of the last Input that was collected
   // Valid from a kInput report to the next allow_read(), and after detach().
   Input& input() { return input_; }
   // Prefetches the fields that the I/O thread has written, and that a turn will write again.

@@ -190,7 +190,8 @@ bool IoThreads::take_reports() {
   return !reports_.empty();
 }
 
-void IoThreads::collect(const std::function<void(Connection&, const IoChannel::Input&)>& receive) {
+void IoThreads::collect(const std::function<bool(Connection&)>& admit,
+                        const std::function<void(Connection&, const IoChannel::Input&)>& receive) {
   for (const IoReport& report : reports_) report.channel->prefetch_state();
   for (IoReport& report : reports_) {
     if (&reports_.back() - &report >= kReportLookahead) prefetch_input((&report)[kReportLookahead]);
@@ -200,8 +201,10 @@ void IoThreads::collect(const std::function<void(Connection&, const IoChannel::I
       c->output_added();
     } else if (report.kind == IoReport::Kind::kStalled) {
       recall(*c);
-    } else {
+    } else if (admit(*c)) {
       receive(*c, take_input(*c, std::move(report.channel)));
+    } else {
+      report.channel->is_input_deferred = true;
     }
   }
   reports_.clear();
@@ -210,13 +213,17 @@ void IoThreads::collect(const std::function<void(Connection&, const IoChannel::I
 const IoChannel::Input& IoThreads::take_input(Connection& c, std::shared_ptr<IoChannel> channel) {
   const IoChannel::Input& input = collected_.emplace_back(std::move(channel))->input();
   core_.counters.threaded_reads++;
-  c.parser_lent = false;
+  c.parser_lent = c.channel->is_input_deferred = false;
   c.channel->last_read_filled = input.filled;
   if (!c.socket_lent) {
     drop_channel(c);
     events_.mark_unread(c);
   }
   return input;
+}
+
+const IoChannel::Input* IoThreads::take_deferred_input(Connection& c) {
+  return c.channel != nullptr && c.channel->is_input_deferred ? &take_input(c, c.channel) : nullptr;
 }
 
 const IoChannel::Input* IoThreads::recall_with_input(Connection& c) {

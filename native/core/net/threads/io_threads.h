@@ -58,8 +58,12 @@ class IoThreads final : private Pollable {
 
   // Takes what the threads have reported, for the next collect(). Returns false if there is nothing.
   bool take_reports();
-  // Passes each connection's parsed input to `receive`. The input stays valid until resume_reading().
-  void collect(const std::function<void(Connection&, const IoChannel::Input&)>& receive);
+  // Passes each connection's parsed input to `receive`. The input stays valid until resume_reading(). If
+  // `admit` returns false, the input is kept for take_deferred_input().
+  void collect(const std::function<bool(Connection&)>& admit,
+               const std::function<void(Connection&, const IoChannel::Input&)>& receive);
+  // Returns nullptr if the connection has none.
+  const IoChannel::Input* take_deferred_input(Connection& c);
   // Recalls a connection that has a channel, and collects its parsed input without waiting for the thread's
   // report. Returns nullptr if there is none.
   const IoChannel::Input* recall_with_input(Connection& c);

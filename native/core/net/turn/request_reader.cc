@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "persist/aof/aof_writer.h"
 #include "state/clients/client_info.h"
 
 namespace kvasir {
@@ -85,9 +86,31 @@ void RequestReader::receive() {
     stats_.mark_active();
     read(c);
   });
+  if (shares_.has_waiting()) [[unlikely]] {
+    shares_.serve(!has_shares() || turn_.halted, [this](Connection& c) {
+      if (const IoChannel::Input* const input = io_threads_.take_deferred_input(c))
+        return queue_parsed(c, *input);
+      if (turn_.halted) return;
+      stats_.mark_active();
+      read_in_share(c);
+    });
+  }
   // Collected last. Collecting recalls a connection that has reached EOF and marks it as unread. If the loop
   // above then read it, it would be closed before it gets its replies.
-  io_threads_.collect([this](Connection& c, const IoChannel::Input& input) { queue_parsed(c, input); });
+  io_threads_.collect([this](Connection& c) { return !needs_share(c) || shares_.admit(c); },
+                      [this](Connection& c, const IoChannel::Input& input) { queue_parsed(c, input); });
+}
+
+// With `appendfsync always`, short turns would cost an fsync each.
+bool RequestReader::has_shares() const {
+  return parts_.core.keyspace.limits_any_database() && parts_.core.busy == nullptr &&
+         !(parts_.aof.active() && parts_.aof.policy() == FsyncPolicy::kAlways);
+}
+
+// The writes of an ended connection go before all newer ones, and a suspended one runs nothing.
+bool RequestReader::needs_share(const Connection& c) const {
+  return has_shares() && !c.is_replication_link() && !c.end.is_eof_known() && !c.in_ended_connections &&
+         !c.suspended && !c.in_process;
 }
 
 void RequestReader::begin_read(Connection& c) {
@@ -99,6 +122,18 @@ void RequestReader::begin_read(Connection& c) {
 }
 
 void RequestReader::read(Connection& c) {
+  if (!needs_share(c)) [[likely]]
+    return read_now(c);
+  if (c.channel == nullptr && shares_.admit(c)) read_in_share(c);
+}
+
+void RequestReader::read_in_share(Connection& c) {
+  const uint64_t read_turn = c.read_turn;
+  read_now(c);
+  if (c.read_turn != read_turn) shares_.count(c.db, c.turn_bytes);
+}
+
+void RequestReader::read_now(Connection& c) {
   if (c.flags.close_after_reply || c.channel != nullptr) return;
   if (c.handshaking) [[unlikely]]
     return connections_.handshakes().advance(c);
@@ -152,7 +187,7 @@ bool RequestReader::read_again(Connection& c) {
   if (c.closing || c.flags.close_after_reply || !c.saved.empty() || turn_.halted) return false;
   c.read_turn = turn_.number - 1;
   c.turn_bytes = 0;
-  read(c);
+  read_now(c);
   return c.turn_bytes > 0;
 }
 
@@ -161,6 +196,7 @@ void RequestReader::queue_parsed(Connection& c, const IoChannel::Input& input) {
   begin_read(c);
   stats_.count_read();
   stats_.count_received(c, input.bytes);
+  if (has_shares()) shares_.count(c.db, input.bytes);
   for (const Pending& pending : input.requests) {
     QueuedRequest& item = queue_.emplace_back(c);
     item.pending = pending;

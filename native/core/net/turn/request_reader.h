@@ -12,10 +12,13 @@
 #include "net/threads/io_threads.h"
 #include "net/turn/input_arena.h"
 #include "net/turn/read_ahead.h"
+#include "net/turn/read_shares.h"
 #include "net/turn/turn_stats.h"
 #include "state/core.h"
 
 namespace kvasir {
+
+class AofWriter;
 
 struct QueuedRequest {
   explicit QueuedRequest(const Connection& c) : connection(c.handle), db(c.db) {}
@@ -33,6 +36,7 @@ class RequestReader {
  public:
   struct Parts {
     Core& core;
+    const AofWriter& aof;
     Dispatcher& dispatcher;
     HeldReplies& held;
   };
@@ -45,7 +49,8 @@ class RequestReader {
         events_(*events),
         io_threads_(*io_threads),
         connections_(*connections),
-        read_ahead_(*read_ahead) {}
+        read_ahead_(*read_ahead),
+        shares_(turn) {}
 
   void on_readable(Connection& c, bool ended);
   // Reads the connections in SocketEvents::unread(), and queues what the I/O threads have parsed.
@@ -60,6 +65,8 @@ class RequestReader {
   void queue_resume(Connection& c) { queue_.emplace_back(c).state = QueuedRequest::State::kResume; }
 
   [[nodiscard]] bool has_requests() const { return !queue_.empty(); }
+  // Whether connections wait for their database's share of a later turn.
+  [[nodiscard]] bool has_waiting_input() const { return shares_.has_waiting(); }
   // Whether a queued request refers to the input of its connection or of the turn.
   [[nodiscard]] bool has_read_requests() const {
     return std::ranges::any_of(
@@ -83,7 +90,11 @@ class RequestReader {
   void trim() { input_.trim(); }
 
  private:
+  [[nodiscard]] bool has_shares() const;
+  [[nodiscard]] bool needs_share(const Connection& c) const;
   void read(Connection& c);
+  void read_in_share(Connection& c);
+  void read_now(Connection& c);
   void begin_read(Connection& c);
   void queue_parsed(Connection& c, const IoChannel::Input& input);
   void read_buffered(Connection& c);
@@ -103,6 +114,7 @@ class RequestReader {
   IoThreads& io_threads_;
   ConnectionTable& connections_;
   ReadAhead& read_ahead_;
+  ReadShares shares_;
   InputArena input_;
   ArgArena args_;
   std::vector<QueuedRequest> queue_;

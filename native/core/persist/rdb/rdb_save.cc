@@ -169,9 +169,8 @@ bool deliver_all(Keyspace& ks, SnapshotTarget& target, const std::function<void(
   for (int i = 0; i < ks.databases(); i++) {
     Database& db = ks.db(i);
     // Includes hidden slots.
-    for (int s = 0; s < db.slot_count(); s++) {
+    for (int s = db.next_with_dicts(0); s < Database::kSlots; s = db.next_with_dicts(s + 1)) {
       const SlotDicts* const dicts = db.slot(s);
-      if (dicts == nullptr) continue;
       const bool is_complete = scan_reading_ahead(dicts->keys, [&](const Entry& e) {
         if (!(e.is_cold() ? target.entry(i, s, *resident_copy(e)) : target.entry(i, s, e))) return false;
         after_each();

@@ -331,7 +331,18 @@ void Catalog::wake_waiters() {
   }
 }
 
+void Catalog::book_index_bytes(int db) {
+  size_t bytes = 0;
+  for (const auto& [name, index] : indexes(db)) bytes += index->index().bytes().total();
+  core_.keyspace.db(db).index_bytes = bytes;
+}
+
+void Catalog::book_index_bytes() {
+  for (int db = 0; db < core_.keyspace.databases(); db++) book_index_bytes(db);
+}
+
 void Catalog::cron() {
+  book_index_bytes();
   std::erase_if(cursors, [&](const auto& cursor) { return cursor.second.expires_us < core_.mono_us; });
   if (!std::exchange(has_paused_indexes_, false)) return;
   for (const auto& index : all()) {

@@ -96,6 +96,9 @@ class Catalog final : private KeyObserver {
   bool run() { return !is_idle() && run_slice(); }
   [[nodiscard]] bool is_idle() const { return scheduled_.empty() && waiters_.empty(); }
   void cron();
+  // Updates Database::index_bytes, of all databases or of one.
+  void book_index_bytes();
+  void book_index_bytes(int db);
   // Whether an index is restoring a saved graph. Until that ends, it keeps the memory of deleted keys.
   [[nodiscard]] bool is_restoring() const;
   // Does at least one step of that, and stops after `limit_us`.

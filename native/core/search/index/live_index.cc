@@ -183,17 +183,17 @@ void LiveIndex::scan_step() {
   const Database& database = keyspace_.db(db);
   KeyScan& scan = *scan_;
   scan.begun = true;
-  for (; scan.slot < database.slot_count(); scan.slot++, scan.cursor = 0) {
+  for (; scan.slot < Database::kSlots; scan.slot = database.next_with_dicts(scan.slot + 1), scan.cursor = 0) {
     const SlotDicts* const dicts = database.slot(scan.slot);
     if (dicts == nullptr || dicts->keys.empty()) continue;
     scan.cursor = dicts->keys.scan(scan.cursor, [&](const Entry* e) {
       scan.keys++;
       scan.members.for_each_covering(e->key(), [&](LiveIndex& member) { member.update(e->key(), e); });
     });
-    if (scan.cursor == 0) scan.slot++;
+    if (scan.cursor == 0) scan.slot = database.next_with_dicts(scan.slot + 1);
     break;
   }
-  scan.done = scan.slot >= database.slot_count();
+  scan.done = scan.slot >= Database::kSlots;
   if (scan.done) scan.members = {};
 }
 

@@ -58,7 +58,8 @@ struct ClientFlags {
   bool priority : 1;    // its address was in priority-subnets when it connected
   bool in_reserve : 1;  // admitted beyond maxclients, only to replicate (net/replication/replica_reserve.h)
   bool no_evict : 1;
-  bool asking : 1;  // its next request is for a slot that is being imported (ASKING)
+  bool no_limit : 1;  // database-maxmemory does not apply to its writes
+  bool asking : 1;    // its next request is for a slot that is being imported (ASKING)
   bool no_touch : 1;
   bool readonly : 1;
   bool import_source : 1;

@@ -34,7 +34,7 @@ bool Command::declares_only_keys() const {
   constexpr uint32_t kDataTraits =
       static_cast<uint32_t>(Trait::kConsumesData) | static_cast<uint32_t>(Trait::kExposesData) |
       static_cast<uint32_t>(Trait::kInspectsKey) | static_cast<uint32_t>(Trait::kReadsOnlyKeys) |
-      static_cast<uint32_t>(Trait::kLoadsStrings);
+      static_cast<uint32_t>(Trait::kLoadsStrings) | static_cast<uint32_t>(Trait::kMovesElements);
   return first_key > 0 && (flags & (kCmdWrite | kCmdReadonly)) != 0 && (flags & ~kDataFlags) == 0 &&
          (traits & ~kDataTraits) == 0;
 }

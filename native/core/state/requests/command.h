@@ -73,6 +73,7 @@ enum class Trait : uint32_t {
   kReadsOnlyKeys = 1 << 17,
   kOpensReplication = 1 << 18,
   kLoadsStrings = 1 << 19,
+  kMovesElements = 1 << 20,
 };
 
 // Whether a command runs a script (engine/scripting/scripts.h) and, if so, whether its first argument is

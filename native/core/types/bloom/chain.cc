@@ -171,6 +171,8 @@ constinit const CollectionOps kBloomOps = {
       return chain.filters().size() + (chain.extent().bytes >> 16);
     },
     .bytes = [](CollectionView c, size_t) { return bloom::memory_size(bloom::Chain::of(c)); },
+    .charge = [](CollectionView c) -> size_t { return bloom::Chain::of(c).extent().bytes; },
+    .recount = nullptr,
     .mix = bloom::mix_chain,
     .walk_effort = [](CollectionView) { return size_t{0}; },
     .open_walk = nullptr,

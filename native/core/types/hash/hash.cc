@@ -222,6 +222,7 @@ HashStored hash_set(Collection* c, FieldSearch& search, const EncodingLimits& li
   const bool past = clock.past(had);
   if (keep && !past) deadline = had;
   h.walks.before_change(before, hash);
+  h.dict.reweigh(before->value().size, value.text.size);
   HashField* const f = HashField::assign(before, value, deadline);
   if (f != before) slot.set(f);
   h.walks.after_change(f, hash);
@@ -350,6 +351,17 @@ size_t bytes(CollectionView c, size_t samples) {
   return sum;
 }
 
+size_t big_charge(const BigHash& h, size_t text_bytes) {
+  constexpr size_t kFieldCharge = 28;
+  return sizeof h + h.dict.size() * kFieldCharge + text_bytes;
+}
+size_t charge(CollectionView c) {
+  return is_big(c) ? big_charge(big(c), big(c).dict.weight()) : packed(c).bytes();
+}
+size_t recount(CollectionView c) {
+  return is_big(c) ? big_charge(big(c), big(c).dict.recount_weight()) : charge(c);
+}
+
 void mix_at(CollectionView c, int64_t time, Sha1::Digest* digest) {
   char tmp[kInt64Chars + 1];
   FieldClock clock;
@@ -385,8 +397,8 @@ void prefetch_field(CollectionView c, uint64_t hash, unsigned step) {
 
 }  // namespace
 
-const CollectionOps kHashOps = {hash_size,   duplicate,      destroy,   free_effort, bytes,
-                                mix,         walk_effort,    open_walk, walked,      hash_defrag,
-                                table_stats, prefetch_field, mix_at};
+const CollectionOps kHashOps = {hash_size, duplicate,   destroy,     free_effort,    bytes,
+                                charge,    recount,     mix,         walk_effort,    open_walk,
+                                walked,    hash_defrag, table_stats, prefetch_field, mix_at};
 
 }  // namespace kvasir

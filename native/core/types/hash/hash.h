@@ -37,6 +37,7 @@ struct HashFieldTraits {
   using Elem = HashField*;
   static Slice key(Elem f) { return f->field(); }
   static uint64_t hash(Slice s) { return hash_bytes(s); }
+  static size_t weight(const HashField* f) { return f->field().size + f->value().size; }
 };
 
 template <class Traits>

@@ -142,6 +142,13 @@ constinit const CollectionOps kJsonOps = {
         },
     .bytes = [](CollectionView c,
                 size_t) { return json::cell_memory(json::Cell::adopt(const_cast<void*>(c.data))); },
+    .charge =
+        [](CollectionView c) {
+          // A big container has a cell or a member for each child.
+          const json::Value root = json::root_of(c);
+          return root.is_big() ? 2 * json::text_size(root) : root.packed_size();
+        },
+    .recount = nullptr,
     .mix =
         [](CollectionView c, Sha1::Digest* digest) {
           json::DocumentDigest document;

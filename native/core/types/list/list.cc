@@ -34,6 +34,23 @@ size_t bytes(CollectionView c, size_t samples) {
   return is_listpack(c) ? listpack(c).footprint() : quicklist(c)->bytes(samples);
 }
 
+size_t quicklist_charge(const Quicklist& list, size_t unpacked_bytes) {
+  constexpr size_t kNodeCharge = 64;
+  return sizeof list + list.nodes() * kNodeCharge + unpacked_bytes;
+}
+
+size_t charge(CollectionView c) {
+  return is_listpack(c) ? listpack(c).bytes()
+                        : quicklist_charge(*quicklist(c), quicklist(c)->unpacked_bytes());
+}
+
+size_t recount(CollectionView c) {
+  if (is_listpack(c)) return charge(c);
+  size_t sum = 0;
+  for (const Quicklist::Node* n = quicklist(c)->first_node(); n != nullptr; n = n->next) sum += n->size;
+  return quicklist_charge(*quicklist(c), sum);
+}
+
 void mix(CollectionView c, Sha1::Digest* digest) {
   char tmp[kInt64Chars + 1];
   ListReader reader(c, 0, ListEnd::kTail);
@@ -66,8 +83,8 @@ void try_listpack(Collection& c, const ListNodeLimit& limit) {
 
 }  // namespace
 
-const CollectionOps kListOps = {list_size, duplicate,   destroy,   free_effort, bytes,
-                                mix,       walk_effort, open_walk, walked,      list_defrag};
+const CollectionOps kListOps = {list_size, duplicate, destroy,     free_effort, bytes,  charge,
+                                recount,   mix,       walk_effort, open_walk,   walked, list_defrag};
 
 Collection list_make(size_t room) {
   return {Encoding::kListpack, Listpack::make(Listpack::kEmpty + room).data()};

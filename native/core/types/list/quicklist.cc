@@ -61,6 +61,7 @@ void Quicklist::destroy(Quicklist* q) {
 Quicklist* Quicklist::duplicate() const {
   auto* q = new (mem_alloc(sizeof(Quicklist))) Quicklist;
   q->count_ = count_;
+  q->unpacked_bytes_ = unpacked_bytes_;
   q->nodes_ = nodes_;
   q->fill_ = fill_;
   q->depth_ = depth_;
@@ -133,12 +134,6 @@ size_t Quicklist::bytes(size_t samples) const {
   }
   if (seen > 0 && seen < nodes_) sum = sum / seen * nodes_;
   return mem_usable(this) + sum;
-}
-
-size_t Quicklist::unpacked_bytes() const {
-  size_t sum = 0;
-  for (const Node* n = head_; n != nullptr; n = n->next) sum += n->size;
-  return sum;
 }
 
 void* Quicklist::dissolve(Quicklist* q, const ListNodeLimit& limit) {
@@ -262,6 +257,7 @@ void Quicklist::link(Node* beside, Node* n, bool after) {
   (next == nullptr ? tail_ : next->prev) = n;
   nodes_++;
   count_ += n->count;
+  unpacked_bytes_ += n->size;
 }
 
 void Quicklist::unlink_and_free(Node* n) {
@@ -272,6 +268,7 @@ void Quicklist::unlink_and_free(Node* n) {
   (n->next == nullptr ? tail_ : n->next->prev) = n->prev;
   nodes_--;
   count_ -= n->count;
+  unpacked_bytes_ -= n->size;
   if (!taken) release(*n);
   mem_free(n);
   settle(nullptr);
@@ -285,6 +282,7 @@ Listpack Quicklist::open(Node* n) {
 
 void Quicklist::changed(Node* n, Listpack lp) {
   n->data = lp.data();
+  unpacked_bytes_ += lp.bytes() - n->size;
   n->size = lp.bytes();
   n->incompressible = false;
 }
@@ -441,9 +439,9 @@ void Quicklist::insert(const Place& at, bool after, const ListValue& v, size_t p
     } else {
       lp.append(v.text);
     }
-    changed(rest, lp);
     rest->count++;
     link(n, rest, after);
+    changed(rest, lp);
     settle(rest);
     settle(merge_around(n));
   }

@@ -90,8 +90,8 @@ class Quicklist {
   [[nodiscard]] const Node* first_node() const { return head_; }
   [[nodiscard]] const Node* last_node() const { return tail_; }
   static ListNodeView view(const Node* n);
-  // The total uncompressed size of all nodes (DEBUG OBJECT).
-  [[nodiscard]] size_t unpacked_bytes() const;
+  // The total uncompressed size of all nodes.
+  [[nodiscard]] size_t unpacked_bytes() const { return unpacked_bytes_; }
 
   // packed_threshold: see EncodingLimits::list_packed_threshold. The text must not point into this list.
   void push(ListEnd end, const ListValue& v, size_t packed_threshold);
@@ -148,7 +148,8 @@ class Quicklist {
 
   // Decompresses a packed node and returns its listpack for writing. Call changed() afterwards.
   Listpack open(Node* n);
-  static void changed(Node* n, Listpack lp);
+  // Precondition: the node is linked.
+  void changed(Node* n, Listpack lp);
   static void unpack(Node* n);
   static void pack(Node* n);
   // The bytes of a node that is not compressed.
@@ -160,6 +161,7 @@ class Quicklist {
   Node* tail_ = nullptr;
   Node* defrag_next_ = nullptr;  // kept here because finding a node by its index takes linear time
   size_t count_ = 0;
+  size_t unpacked_bytes_ = 0;
   uint32_t nodes_ = 0;
   int16_t fill_;
   uint16_t depth_;

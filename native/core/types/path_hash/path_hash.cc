@@ -56,6 +56,15 @@ class PathHashWalk final : public OpenWalk<PathHashWalk> {
   MemberDict side_;                    // its elements belong to the tree
 };
 
+namespace {
+
+size_t name_charge(const PathHash::Place& place) {
+  constexpr size_t kPathCharge = 56;
+  return kPathCharge + place.key()->bytes().size;
+}
+
+}  // namespace
+
 Collection PathHash::make() { return {Encoding::kPathHash, new (mem_alloc(sizeof(PathHash))) PathHash}; }
 
 PathHash::~PathHash() {
@@ -116,11 +125,13 @@ void PathHash::erase(const Place& place) {
 void PathHash::before_change(const Place& place) {
   walks_.before_change(place);
   fields_ -= hash_size(place.value());
+  paths_charge_ -= name_charge(place) + kHashOps.charge(place.value());
 }
 
 void PathHash::after_change(const Place& place) {
   walks_.after_change(place);
   fields_ += hash_size(place.value());
+  paths_charge_ += name_charge(place) + kHashOps.charge(place.value());
 }
 
 void PathHash::drop(const Place& place) {
@@ -136,6 +147,13 @@ size_t PathHash::bytes(size_t samples) const {
     measured += mem_usable(place.key()) + kHashOps.bytes(place.value(), samples);
   const double each = seen == 0 ? 0 : static_cast<double>(measured) / static_cast<double>(seen);
   return mem_usable(this) + tree_.bytes() + static_cast<size_t>(each * static_cast<double>(paths()));
+}
+
+size_t PathHash::recount() const {
+  size_t sum = sizeof *this;
+  for (Place place = first(); place; place.next())
+    sum += name_charge(place) + kHashOps.recount(place.value());
+  return sum;
 }
 
 std::unique_ptr<CollectionWalk> PathHash::open_walk() {
@@ -205,6 +223,8 @@ const CollectionOps kPathHashOps = {
     .destroy = destroy_path_hash,
     .free_effort = path_hash_effort,
     .bytes = [](CollectionView c, size_t samples) { return PathHash::of(c).bytes(samples); },
+    .charge = [](CollectionView c) { return PathHash::of(c).charge(); },
+    .recount = [](CollectionView c) { return PathHash::of(c).recount(); },
     .mix = mix_path_hash,
     .walk_effort = path_hash_effort,
     .open_walk = [](const Collection& c) { return PathHash::of(c).open_walk(); },

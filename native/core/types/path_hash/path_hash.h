@@ -72,18 +72,20 @@ class PathHash {
 
   // For CollectionOps.
   [[nodiscard]] size_t bytes(size_t samples) const;
+  [[nodiscard]] size_t charge() const { return sizeof *this + paths_charge_; }
+  [[nodiscard]] size_t recount() const;
   [[nodiscard]] bool walked() const { return static_cast<bool>(walks_); }
   std::unique_ptr<CollectionWalk> open_walk();
   bool defrag(DefragCursor& cursor, Relocator& relocator);
 
  private:
-  // Called before and after a path's hash changes. In between, its fields are left out of the field count.
+  // Called before and after a path's hash changes. In between, it is left out of the totals.
   void before_change(const Place& place);
   void after_change(const Place& place);
   void drop(const Place& place);
 
   BTree<Order> tree_;
-  size_t fields_ = 0;
+  size_t fields_ = 0, paths_charge_ = 0;
   Walks<PathHashWalk> walks_;
 };
 

@@ -305,6 +305,18 @@ size_t bytes(CollectionView c, size_t samples) {
   return mem_usable(c.data) + dict.mem_bytes() + static_cast<size_t>(each * static_cast<double>(dict.size()));
 }
 
+size_t big_charge(const BigSet& set, size_t text_bytes) {
+  constexpr size_t kMemberCharge = 24;
+  return sizeof set + set.size() * kMemberCharge + text_bytes;
+}
+size_t charge(CollectionView c) {
+  if (is_big(c)) return big_charge(big(c), big(c).weight());
+  return is_pack(c) ? pack(c).bytes() : ints(c).bytes();
+}
+size_t recount(CollectionView c) {
+  return is_big(c) ? big_charge(big(c), big(c).recount_weight()) : charge(c);
+}
+
 void mix(CollectionView c, Sha1::Digest* digest) {
   char tmp[kInt64Chars + 1];
   set_for_each(c, [&](const SetItem& item) {
@@ -336,7 +348,8 @@ void prefetch_member(CollectionView c, uint64_t hash, unsigned step) {
 
 }  // namespace
 
-const CollectionOps kSetOps = {set_size,    duplicate, destroy, free_effort, bytes,       mix,
-                               walk_effort, open_walk, walked,  set_defrag,  table_stats, prefetch_member};
+const CollectionOps kSetOps = {set_size, duplicate,  destroy,     free_effort,    bytes,
+                               charge,   recount,    mix,         walk_effort,    open_walk,
+                               walked,   set_defrag, table_stats, prefetch_member};
 
 }  // namespace kvasir

@@ -43,6 +43,8 @@ Stream::~Stream() {
 void Stream::insert_group(StreamGroup* g) {
   if (groups_ == nullptr) groups_ = new (mem_alloc(sizeof(StreamGroups))) StreamGroups();
   groups_->insert(g, {});
+  groups_charge_ += g->recount();
+  g->book_in(&groups_charge_);
 }
 
 StreamProducers& Stream::edit_producers() {
@@ -104,6 +106,19 @@ size_t Stream::bytes(size_t samples) const {
   return sum + mem_usable(groups_) + groups_->bytes() + measured;
 }
 
+size_t Stream::charge_with(size_t content) const {
+  constexpr size_t kNodeCharge = 64;
+  return sizeof *this + nodes_.size() * kNodeCharge + content +
+         (producers_ == nullptr ? 0 : producers_->estimate_bytes());
+}
+
+size_t Stream::recount() const {
+  size_t content = 0;
+  for (StreamNodes::Place p = nodes_.first(); p; p.next()) content += p.listpack().bytes();
+  for (StreamGroups::Place p = first_group(); p; p.next()) content += p.key()->recount();
+  return charge_with(content);
+}
+
 // ------------------------------------------------------------------ entries
 
 bool Stream::next_id(int64_t now_ms, StreamId* id) const {
@@ -133,7 +148,7 @@ bool Stream::append(const StreamId& id, std::span<const Slice> data, const Encod
       // The node is full. Use its size as the estimate for the next one.
       capacity = std::min(lp.bytes() + text + kEntryRoom, kSlackUpTo);
       lp.shrink();
-      nodes_.set(place, lp);
+      nodes_.set(place, lp, lp.bytes());
       place = {};
     }
   }
@@ -150,8 +165,9 @@ bool Stream::append(const StreamId& id, std::span<const Slice> data, const Encod
     node = StreamNode(lp, id);
   }
   walks.before_change(place.id(), lp);
+  const size_t bytes_before = lp.bytes();
   node.append(&lp, id, data, std::min(most, kSlackUpTo), limits.stream_node_max_entries);
-  nodes_.set(place, lp);
+  nodes_.set(place, lp, bytes_before);
   length++;
   entries_added++;
   last_id = id;
@@ -187,9 +203,10 @@ bool Stream::erase(const StreamId& id) {
     free_node(place);
   } else {
     walks.before_change(place.id(), lp);
+    const size_t bytes_before = lp.bytes();
     mark_deleted(&node, &lp, e);
     StreamNode::set_counts(&lp, node.live() - 1, node.deleted() + 1);
-    nodes_.set(place, lp);
+    nodes_.set(place, lp, bytes_before);
   }
   length--;
   max_deleted_id = std::max(max_deleted_id, id);
@@ -222,6 +239,7 @@ uint64_t Stream::trim_node(const StreamNodes::Place& place, const StreamTrim& ru
   Listpack lp = nodes_.mutable_listpack(place);
   walks.before_change(place.id(), lp);
   StreamNode node(lp, place.id());
+  const size_t bytes_before = lp.bytes();
   uint64_t gone = 0;
   // Trimming by id stops at the first id that is high enough, even that of a deleted entry, so it must start
   // at the node's first entry. Trimming by length can skip the deleted entries with front().
@@ -237,7 +255,7 @@ uint64_t Stream::trim_node(const StreamNodes::Place& place, const StreamTrim& ru
   }
   StreamNode::set_counts(&lp, node.live() - static_cast<int64_t>(gone),
                          node.deleted() + static_cast<int64_t>(gone));
-  nodes_.set(place, lp);
+  nodes_.set(place, lp, bytes_before);
   return gone;
 }
 
@@ -297,6 +315,13 @@ const StreamGroup* Stream::group(Slice name) const {
   return p ? p.key() : nullptr;
 }
 
+StreamGroup* Stream::group(Slice name) {
+  auto* const g = const_cast<StreamGroup*>(std::as_const(*this).group(name));
+  // Set for each change, because the stream can be moved.
+  if (g != nullptr) g->book_in(&groups_charge_);
+  return g;
+}
+
 StreamGroup* Stream::add_group(Slice name, const StreamId& last, int64_t entries_read) {
   if (group(name) != nullptr) return nullptr;
   StreamGroup* g = StreamGroup::make(name, last, entries_read);
@@ -306,6 +331,7 @@ StreamGroup* Stream::add_group(Slice name, const StreamId& last, int64_t entries
 
 void Stream::remove_group(StreamGroup* g) {
   groups_->erase(g->name());
+  groups_charge_ -= g->recount();
   if (g->walks) {
     g->removed = true;
   } else {
@@ -401,6 +427,9 @@ void destroy(Collection c) {
 size_t free_effort(CollectionView c) { return Stream::of(c).free_effort(); }
 size_t bytes(CollectionView c, size_t samples) { return Stream::of(c).bytes(samples); }
 
+size_t charge(CollectionView c) { return Stream::of(c).charge(); }
+size_t recount(CollectionView c) { return Stream::of(c).recount(); }
+
 // The cost of copying a node for a snapshot, as the number of hash table elements that cost as much.
 constexpr size_t kNodeEffort = 8;
 
@@ -432,7 +461,7 @@ void mix(CollectionView c, Sha1::Digest* digest) {
 
 }  // namespace
 
-const CollectionOps kStreamOps = {nullptr, duplicate,   destroy,   free_effort, bytes,
-                                  mix,     walk_effort, open_walk, walked,      stream_defrag};
+const CollectionOps kStreamOps = {nullptr, duplicate, destroy,     free_effort, bytes,  charge,
+                                  recount, mix,       walk_effort, open_walk,   walked, stream_defrag};
 
 }  // namespace kvasir

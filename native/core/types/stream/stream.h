@@ -47,6 +47,8 @@ class Stream {
   [[nodiscard]] Stream* duplicate() const;
   [[nodiscard]] size_t free_effort() const;
   [[nodiscard]] size_t bytes(size_t samples) const;
+  [[nodiscard]] size_t charge() const { return charge_with(nodes_.listpack_bytes() + groups_charge_); }
+  [[nodiscard]] size_t recount() const;
   // One step of CollectionOps::defrag.
   bool defrag(DefragCursor& cursor, Relocator& relocator);
 
@@ -82,9 +84,8 @@ class Stream {
     return groups_ == nullptr ? StreamGroups::Place() : groups_->first();
   }
   [[nodiscard]] const StreamGroup* group(Slice name) const;
-  [[nodiscard]] StreamGroup* group(Slice name) {
-    return const_cast<StreamGroup*>(std::as_const(*this).group(name));
-  }
+  // The result must not be kept beyond the command.
+  [[nodiscard]] StreamGroup* group(Slice name);
   StreamGroup* add_group(Slice name, const StreamId& last_id, int64_t entries_read);
   void remove_group(StreamGroup* g);
 
@@ -120,6 +121,7 @@ class Stream {
   [[nodiscard]] StreamEntry front(const StreamNodes::Place& place, const StreamNode& node) const;
   void free_node(const StreamNodes::Place& place);
   void insert_group(StreamGroup* g);
+  [[nodiscard]] size_t charge_with(size_t content) const;
 
   // Remembers where exact trimming resumes: in the first node, whose id is `node`, all entries before
   // position `at` are deleted. `begin` is the position of the first entry when `at` was saved. It is used to
@@ -132,6 +134,7 @@ class Stream {
 
   StreamNodes nodes_;
   StreamGroups* groups_ = nullptr;  // allocated with the first group
+  size_t groups_charge_ = 0;        // the sum of StreamGroup::recount()
   StreamProducers* producers_ = nullptr;
   Front front_;
 };

@@ -12,6 +12,14 @@
 
 namespace kvasir {
 
+namespace {
+
+constexpr size_t kPendingEntryCharge = 64;
+
+size_t consumer_charge(const Consumer& c) { return sizeof c + 32 + c.name().size; }
+
+}  // namespace
+
 // ------------------------------------------------------------------ consumers
 
 Consumer::Consumer(Slice name) : name_size_(static_cast<uint32_t>(name.size)) {
@@ -80,6 +88,12 @@ size_t StreamGroup::bytes(size_t samples) const {
   return mem_usable(this) + pending_.bytes() + consumers_.bytes() + measured;
 }
 
+size_t StreamGroup::recount() const {
+  size_t sum = sizeof *this + name().size + pending_.size() * kPendingEntryCharge;
+  for (Consumers::Place p = consumers_.first(); p; p.next()) sum += consumer_charge(*p.key());
+  return sum;
+}
+
 size_t StreamGroup::free_effort() const {
   // One allocation holds dozens of pending entries.
   return 1 + pending_.size() / 32 + consumers_.size();
@@ -94,6 +108,7 @@ Consumer* StreamGroup::add_consumer(Slice name) {
   if (consumer(name) != nullptr) return nullptr;
   Consumer* c = Consumer::make(name);
   consumers_.insert(c, {});
+  book(consumer_charge(*c));
   return c;
 }
 
@@ -103,6 +118,7 @@ void StreamGroup::remove_consumer(Consumer* c) {
     if (has_delivery_order()) delivery_order_->erase(p.key());
     pending_.erase(p.key());
   }
+  book(0 - (consumer_charge(*c) + c->pending.size() * kPendingEntryCharge));
   consumers_.erase(c->name());
   Consumer::destroy(c);
 }
@@ -113,6 +129,7 @@ PendingEntry& StreamGroup::assign(const StreamId& id, Consumer* c, bool* added) 
   if (added != nullptr) *added = is_new;
   if (is_new) {
     walks.after_change(id);
+    book(kPendingEntryCharge);
   } else {
     walks.before_change(id, entry);
     if (entry.consumer == c) return entry;
@@ -144,6 +161,7 @@ bool StreamGroup::acknowledge(const StreamId& id) {
   if (!p.value().released()) writable(p.value().consumer)->pending.erase(id);
   if (has_delivery_order()) delivery_order_->erase(id);
   pending_.erase(id);
+  book(0 - kPendingEntryCharge);
   return true;
 }
 
@@ -164,6 +182,7 @@ void StreamGroup::set_delivery_time(const StreamId& id, PendingEntry* entry, int
 bool StreamGroup::load_pending(const StreamId& id, int64_t delivered_ms, uint64_t deliveries) {
   bool is_new;
   pending_.insert(id, {delivered_ms, deliveries, nullptr}, &is_new);
+  if (is_new) book(kPendingEntryCharge);
   return is_new;
 }
 

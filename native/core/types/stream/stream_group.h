@@ -91,6 +91,10 @@ class StreamGroup {
   [[nodiscard]] Slice name() const { return {reinterpret_cast<const char*>(this + 1), name_size_}; }
   // Memory usage, including the PEL and the consumers, of which `samples` are measured.
   [[nodiscard]] size_t bytes(size_t samples) const;
+  // Its part of CollectionOps::charge. Visits every consumer.
+  [[nodiscard]] size_t recount() const;
+  // The following edits add their change of that to *total.
+  void book_in(size_t* total) { charge_total_ = total; }
   // The cost of destroy(), in allocations.
   [[nodiscard]] size_t free_effort() const;
   // One step of CollectionOps::defrag.
@@ -142,7 +146,12 @@ class StreamGroup {
   ~StreamGroup();
   // The group owns its consumers. Its trees store them as const because readers can reach the trees.
   Consumer* writable(const Consumer* c) { return const_cast<Consumer*>(c); }
+  // A decrease wraps around.
+  void book(size_t change) {
+    if (charge_total_ != nullptr) *charge_total_ += change;
+  }
 
+  size_t* charge_total_ = nullptr;
   PendingEntries pending_;
   Consumers consumers_;
   DeliveryOrder* delivery_order_ = nullptr;

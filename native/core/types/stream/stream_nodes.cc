@@ -21,6 +21,7 @@ StreamNodes::Place StreamNodes::at_or_before(const StreamId& id) const {
 bool StreamNodes::insert(const StreamId& id, const Listpack& lp) {
   if (last_ != nullptr && (id == last_id_ || tree_.find(id))) return false;
   radix_nodes_ += radix_cost(id);
+  listpack_bytes_ += lp.bytes();
   if (last_ != nullptr && id < last_id_) {
     tree_.insert(id, lp.data());
     return true;
@@ -31,12 +32,14 @@ bool StreamNodes::insert(const StreamId& id, const Listpack& lp) {
   return true;
 }
 
-void StreamNodes::set(const Place& node, const Listpack& lp) {
+void StreamNodes::set(const Place& node, const Listpack& lp, size_t bytes_before) {
+  listpack_bytes_ += lp.bytes() - bytes_before;
   (node.in_tree_ ? tree_.mutable_value(node.in_tree_) : last_) = lp.data();
 }
 
 void StreamNodes::erase(const Place& node) {
   const StreamId id = node.id();
+  listpack_bytes_ -= node.listpack().bytes();
   if (node.in_tree_) {
     tree_.erase(id);
   } else if (const Tree::Place p = tree_.last()) {

@@ -78,6 +78,8 @@ class StreamNodes {
   [[nodiscard]] size_t size() const { return last_ == nullptr ? 0 : tree_.size() + 1; }
   // Memory of the index.
   [[nodiscard]] size_t bytes() const { return tree_.bytes(); }
+  // The sum of Listpack::bytes().
+  [[nodiscard]] size_t listpack_bytes() const { return listpack_bytes_; }
   [[nodiscard]] size_t radix_nodes() const { return radix_nodes_; }
 
   [[nodiscard]] Place first() const { return {last_ == nullptr ? nullptr : this, tree_.first()}; }
@@ -92,8 +94,8 @@ class StreamNodes {
   Listpack mutable_listpack(const Place& node) {
     return Listpack(node.in_tree_ ? node.in_tree_.value() : last_);
   }
-  // Stores a node's listpack again after a change, which may have moved it.
-  void set(const Place& node, const Listpack& lp);
+  // Stores a node's listpack again after a change, which may have moved it. It had `bytes_before`.
+  void set(const Place& node, const Listpack& lp, size_t bytes_before);
   // Removes a node. The caller must free its listpack.
   void erase(const Place& node);
   // Relocates some nodes from *id on and advances *id. At the end it resets *id and returns false.
@@ -109,6 +111,7 @@ class StreamNodes {
   StreamId last_id_;
   void* last_ = nullptr;  // nullptr: there are no nodes
   Tree tree_;
+  size_t listpack_bytes_ = 0;
   size_t radix_nodes_ = 1;
 };
 

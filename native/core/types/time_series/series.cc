@@ -182,6 +182,14 @@ size_t series_bytes(CollectionView c, size_t /*samples*/) {
   return bytes + (series.labels.empty() ? 0 : 64 + 48 * series.labels.size());
 }
 
+size_t series_charge(CollectionView c) {
+  constexpr size_t kLabelCharge = sizeof(Label) + 48;  // with its node in the label index
+  const Series& series = as_series(c);
+  size_t sum = sizeof series + series.samples.bytes() + series.rules.size() * sizeof(Rule);
+  for (const Label& label : series.labels) sum += kLabelCharge + label.name.size() + label.value.size();
+  return sum;
+}
+
 bool defrag_series(const Collection& c, DefragCursor& cursor, Relocator& relocator) {
   Series& series = as_series(c);
   if (cursor.index == 0) {
@@ -217,6 +225,8 @@ constinit const CollectionOps kSeriesOps = {
           return 1 + as_series(c).samples.chunks().size() + as_series(c).labels.size();
         },
     .bytes = series_bytes,
+    .charge = series_charge,
+    .recount = nullptr,
     .mix = mix_series,
     .walk_effort = [](CollectionView) { return size_t{0}; },
     .open_walk = nullptr,

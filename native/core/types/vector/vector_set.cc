@@ -111,6 +111,7 @@ void VectorSet::add_element(Id id, Slice name, float range) {
       new (mem_alloc(sizeof(Element) + LengthPrefixed::size_for(name))) Element{nullptr, id, range};
   LengthPrefixed::write(reinterpret_cast<char*>(element + 1), name);
   element_bytes_ += mem_usable(element);
+  text_bytes_ += name.size;
   names_.insert(element, {});
   graph_.set_owner(id, element);
   walks_.after_change(id);
@@ -162,12 +163,14 @@ void VectorSet::set_attributes(Id id, Slice attributes) {
   Member*& bytes = edit(id).attribute_bytes;
   if (bytes != nullptr) {
     element_bytes_ -= mem_usable(bytes);
+    text_bytes_ -= bytes->bytes().size;
     with_attributes_--;
     mem_free(std::exchange(bytes, nullptr));
   }
   if (attributes.empty()) return;
   bytes = Member::make(attributes);
   element_bytes_ += mem_usable(bytes);
+  text_bytes_ += attributes.size;
   with_attributes_++;
 }
 
@@ -177,11 +180,26 @@ void VectorSet::remove(Id id) {
   edit_graph().remove(id);
   names_.erase(element->name());
   element_bytes_ -= mem_usable(element);
+  text_bytes_ -= element->name().size;
   mem_free(element);
 }
 
 size_t VectorSet::bytes() const {
   return mem_usable(this) + format_.bytes() + graph_.bytes() + names_.bytes() + element_bytes_;
+}
+
+size_t VectorSet::charge_with(size_t text_bytes) const {
+  constexpr size_t kElementCharge = 96;
+  const size_t links = 2 * size_t{format_.shape().degree} * sizeof(Id);
+  return sizeof *this + format_.matrix().size + text_bytes +
+         size() * (kElementCharge + graph_.space().stored_bytes() + links);
+}
+
+size_t VectorSet::recount() const {
+  size_t text_bytes = 0;
+  for (Place place = names_.first(); place; place.next())
+    text_bytes += place.key()->name().size + place.key()->attributes().size;
+  return charge_with(text_bytes);
 }
 
 std::unique_ptr<CollectionWalk> VectorSet::open_walk() { return std::make_unique<SetWalk>(&walks_, this); }
@@ -249,6 +267,8 @@ const CollectionOps kVectorSetOps = {
     .destroy = vec::destroy_vector_set,
     .free_effort = [](CollectionView c) { return 3 * vec::VectorSet::of(c).size(); },
     .bytes = [](CollectionView c, size_t /*samples*/) { return vec::VectorSet::of(c).bytes(); },
+    .charge = [](CollectionView c) { return vec::VectorSet::of(c).charge(); },
+    .recount = [](CollectionView c) { return vec::VectorSet::of(c).recount(); },
     .mix = vec::mix_vector_set,
     .walk_effort = [](CollectionView c) { return vec::kEffortPerElement * vec::VectorSet::of(c).size(); },
     .open_walk = [](const Collection& c) { return vec::VectorSet::of(c).open_walk(); },

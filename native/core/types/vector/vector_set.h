@@ -92,6 +92,8 @@ class VectorSet final : private Graph::Observer {
   // For CollectionOps.
   [[nodiscard]] Collection duplicate() const;
   [[nodiscard]] size_t bytes() const;
+  [[nodiscard]] size_t charge() const { return charge_with(text_bytes_); }
+  [[nodiscard]] size_t recount() const;
   [[nodiscard]] bool walked() const { return static_cast<bool>(walks_); }
   std::unique_ptr<CollectionWalk> open_walk();
   bool defrag(DefragCursor& cursor, Relocator& relocator);
@@ -103,6 +105,7 @@ class VectorSet final : private Graph::Observer {
   // The graph, with an observer if a walk is open. It is set for each change because the set can be moved.
   Graph& edit_graph();
   Element& edit(Id id) { return *static_cast<Element*>(graph_.owner(id)); }
+  [[nodiscard]] size_t charge_with(size_t text_bytes) const;
   void add_element(Id id, Slice name, float range);
   void replace_vector(Id id, const uint8_t* stored, size_t effort);
 
@@ -110,6 +113,7 @@ class VectorSet final : private Graph::Observer {
   Graph graph_;
   BTree<Order> names_;
   size_t element_bytes_ = 0;  // with their attributes
+  size_t text_bytes_ = 0;     // of their names and attributes
   size_t with_attributes_ = 0;
   uint64_t serial_;
   Walks<SetWalk> walks_;

@@ -459,6 +459,17 @@ size_t bytes(CollectionView c, size_t samples) {
   return sum;
 }
 
+size_t big_charge(const BigZset& z, size_t text_bytes) {
+  constexpr size_t kMemberCharge = 48;  // with its score
+  return sizeof z + z.dict.size() * kMemberCharge + text_bytes;
+}
+size_t charge(CollectionView c) {
+  return is_big(c) ? big_charge(big(c), big(c).dict.weight()) : pack(c).bytes();
+}
+size_t recount(CollectionView c) {
+  return is_big(c) ? big_charge(big(c), big(c).dict.recount_weight()) : charge(c);
+}
+
 void mix(CollectionView c, Sha1::Digest* digest) {
   char tmp[kInt64Chars + 1];
   char score[kDoubleChars];
@@ -489,7 +500,8 @@ void prefetch_member(CollectionView c, uint64_t hash, unsigned step) {
 
 }  // namespace
 
-const CollectionOps kZsetOps = {zset_size,   duplicate, destroy, free_effort, bytes,       mix,
-                                walk_effort, open_walk, walked,  zset_defrag, table_stats, prefetch_member};
+const CollectionOps kZsetOps = {zset_size, duplicate,   destroy,     free_effort,    bytes,
+                                charge,    recount,     mix,         walk_effort,    open_walk,
+                                walked,    zset_defrag, table_stats, prefetch_member};
 
 }  // namespace kvasir

@@ -27,6 +27,7 @@ struct ScoredMemberTraits {
   using Elem = ScoredMember*;
   static Slice key(Elem e) { return e->bytes(); }
   static uint64_t hash(Slice s) { return hash_bytes(s); }
+  static size_t weight(const ScoredMember* m) { return m->bytes().size; }
 };
 
 class ZsetWalk;

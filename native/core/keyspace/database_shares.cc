@@ -1,0 +1,63 @@
+#include "keyspace/database_shares.h"
+
+#include <algorithm>
+
+namespace kvasir {
+
+bool DatabaseShares::update(KeyIndex from) {
+  constexpr size_t kListedDatabasesPerUpdate = 32;
+  const bool is_current = updates_left_ > 0 && !shares_.empty() && from == from_ &&
+                          protection_version_ == ks_.protection_version() &&
+                          (!was_over_limit_ || fullest_->bytes_over_limit() > 0);
+  if (is_current) {
+    updates_left_--;
+    return true;
+  }
+  from_ = from;
+  protection_version_ = ks_.protection_version();
+  updates_left_ = ks_.evictable_databases().size() / kListedDatabasesPerUpdate;
+  list();
+  return !shares_.empty();
+}
+
+void DatabaseShares::list() {
+  shares_.clear();
+  if (only_ != nullptr) return add(only_);
+  fullest_ = scope_ == Scope::kFullest && ks_.limits_any_database() ? find_fullest() : nullptr;
+  was_over_limit_ = fullest_ != nullptr && fullest_->bytes_over_limit() > 0;
+  if (fullest_ != nullptr) return add(fullest_);
+  for (Database* const db : ks_.evictable_databases()) {
+    if (admits(*db)) add(db);
+  }
+}
+
+void DatabaseShares::add(Database* db) {
+  if (const size_t keys = db->size(from_); keys > 0 && !db->is_protected())
+    shares_.push_back({keys + (shares_.empty() ? 0 : shares_.back().keys_up_to), db});
+}
+
+Database* DatabaseShares::find_fullest() const {
+  Database* fullest = nullptr;
+  double highest = 0;
+  for (Database* const db : ks_.evictable_databases()) {
+    if (db->size(from_) == 0) continue;
+    const bool is_limited = db->limit() != 0;
+    const double fill = is_limited ? static_cast<double>(db->charge()) / static_cast<double>(db->limit()) : 1;
+    if (is_limited ? fill <= highest : fill < highest) continue;
+    highest = fill;
+    fullest = is_limited ? db : nullptr;
+  }
+  return fullest;
+}
+
+bool DatabaseShares::admits(const Database& db) const {
+  if (scope_ == Scope::kEvictable) return true;
+  return fullest_ != nullptr ? &db == fullest_ : db.limit() == 0;
+}
+
+Database& DatabaseShares::choose(Rng& rng) const {
+  const size_t rank = rng.below(shares_.back().keys_up_to);
+  return *std::ranges::upper_bound(shares_, rank, {}, &Share::keys_up_to)->db;
+}
+
+}  // namespace kvasir

@@ -1,0 +1,33 @@
+// The checks of the parameters that name databases, which need the whole configuration.
+
+import type { Config } from './config.js';
+
+function countSetting(config: Config): 'cluster-databases' | 'databases' {
+  return config.bool('cluster-enabled') ? 'cluster-databases' : 'databases';
+}
+
+export function databaseCount(config: Config): number {
+  return config.int(countSetting(config));
+}
+
+function checkNumber(config: Config, parameter: string, highest: number | undefined): string | null {
+  const count = databaseCount(config);
+  return highest === undefined || highest < count
+    ? null
+    : `${parameter} names database ${highest}, but the highest is ${count - 1}. Remove that number, or start with a higher '${countSetting(config)}'`;
+}
+
+/** Returns why a server cannot run with these parameters, or null. */
+export function checkProtectedDatabases(config: Config): string | null {
+  const missing = config.value('noeviction-databases').find((number) => number >= databaseCount(config));
+  return checkNumber(config, 'noeviction-databases', missing);
+}
+
+/** Returns why a server cannot run with these parameters, or null. */
+export function checkDatabaseLimits(config: Config): string | null {
+  const { others, ranges } = config.value('database-maxmemory');
+  const hasLimit = others > 0n || ranges.some(({ bytes }) => bytes > 0n);
+  if (hasLimit && config.int('maxmemory') === 0)
+    return `database-maxmemory needs 'maxmemory'. Set that too, or remove the limits with database-maxmemory ""`;
+  return checkNumber(config, 'database-maxmemory', ranges.at(-1)?.last);
+}
