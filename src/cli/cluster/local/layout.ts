@@ -110,12 +110,19 @@ export function resolveManifest(
     host: pick('host'),
     port: pick('port'),
     ...(kind === 'group' && { name: pick('name')!, witnesses: pick('witnesses')! }),
-    parameters: kind === 'group' ? withSharedUsers(parameters) : parameters,
+    parameters:
+      kind === 'group' ? withSharedUsers(parameters) : saved ? parameters : withDurability(parameters),
     ...(tls !== undefined && { tls }),
     created: saved?.created ?? false,
   };
   checkShape(manifest);
   return manifest;
+}
+
+/** Unless told otherwise, a new cluster is durable, because it has only our nodes. */
+function withDurability(parameters: readonly string[]): readonly string[] {
+  const isGiven = lastValue(parameters, 'durable-replication') !== undefined;
+  return isGiven ? parameters : [...parameters, 'durable-replication yes'];
 }
 
 /** Unless told otherwise, a group shares its users, so that a deleted one does not return at a failover. */
