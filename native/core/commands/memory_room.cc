@@ -95,11 +95,14 @@ size_t spare_memory(const Core& core) {
 }
 
 size_t memory_room(const Call& call, size_t request_bytes) {
-  if (!has_memory_ceiling(call.core, call.execution)) return SIZE_MAX;
+  const bool is_guarded =
+      is_limited_by_container_alone(call.core) && call.execution.origin == Origin::kClient;
+  if (!is_guarded && !has_memory_ceiling(call.core, call.execution)) return SIZE_MAX;
+  const size_t room = is_guarded ? spare_memory(call.core) / 2 : server_room(call);
   // Like any other admitted write, it may always store about what it was sent. The rest of a transaction runs
   // even if its first write is refused, so there it may store any ordinary document.
   const size_t factor = call.execution.depth == 0 ? 3 : 10;
-  return std::max(std::min(server_room(call), database_room(call)), factor * request_bytes + 1024);
+  return std::max(std::min(room, database_room(call)), factor * request_bytes + 1024);
 }
 
 const char* memory_room_error(const Call& call) {

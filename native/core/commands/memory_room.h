@@ -22,6 +22,10 @@ size_t process_ceiling(const Settings& settings, size_t used = 0);
 // The bytes that are left below the ceiling of the process, for all memory that does not count against
 // maxmemory (docs/reference/memory.md). SIZE_MAX if the system's memory is not known.
 size_t spare_memory(const Core& core);
+// Whether a cgroup limits the process, and there is no maxmemory.
+inline bool is_limited_by_container_alone(const Core& core) {
+  return core.settings.maxmemory == 0 && !core.spare_memory.cgroup_stat_path.empty();
+}
 // A request may hold so much even if nothing is spare, because failing it would not help.
 inline constexpr size_t kMinWorkingMemory = size_t{16} << 20;
 

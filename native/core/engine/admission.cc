@@ -164,10 +164,10 @@ Admission::Admission(Core* core, const Parts& parts) : core_(*core), parts_(part
   return false;
 }
 
-[[gnu::flatten, gnu::noinline]] bool Admission::needs_memory_check(const Command& command) const {
+[[gnu::flatten, gnu::noinline]] bool Admission::needs_memory_check(const Command& command) {
   const Settings& settings = core_.settings;
   if (core_.keyspace.limits_any_database() && (command.flags & kCmdWrite) != 0) return true;
-  if (settings.maxmemory != 0 && !parts_.eviction.is_idle()) return true;
+  if (settings.maxmemory != 0 ? !parts_.eviction.is_idle() : container_.is_full()) return true;
   return settings.maxmemory_clients != 0 &&
          core_.client_memory.limited_bytes() >
              client_memory_limit(settings.maxmemory_clients, settings.maxmemory);
@@ -248,11 +248,12 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
     if (c.flags.close_asap) return Verdict::kRefused;
   }
   // No key is evicted in the middle of a busy script.
-  const bool out_of_memory =
-      core_.settings.maxmemory != 0 && core_.busy == nullptr && !make_room(c, cmd, flags);
+  const bool has_maxmemory = core_.settings.maxmemory != 0;
+  const bool out_of_memory = has_maxmemory ? core_.busy == nullptr && !make_room(c, cmd, flags)
+                                           : (from_client || c.flags.slot_import) && container_.is_full();
   if (out_of_memory && (flags & kCmdDenyoom) != 0 && origin != Origin::kPrimary) {
     core_.database_stats.of(c.db).refusals++;
-    reject(c, p, kNoMemoryRoom);
+    reject(c, p, has_maxmemory ? kNoMemoryRoom : kContainerFull);
     return Verdict::kRefused;
   }
   const bool is_limited = writes && core_.keyspace.limits_any_database() && core_.busy == nullptr;
@@ -492,6 +493,7 @@ bool Admission::refresh_pauses() {
   const bool released = parts_.sliced.released();
   const bool unthrottled = parts_.throttle.update();
   const bool has_room = parts_.eviction.released();
+  in_container_ = core_.spare_memory.cgroup_stat_path.empty() ? 0 : 1;
   gates_writes_ = parts_.exports.any() || parts_.throttle.active();
   const Delays& delays = core_.delays;
   return pause_scope_ < before || opened || released || unthrottled || has_room ||

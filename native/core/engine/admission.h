@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "engine/memory/container_guard.h"
 #include "state/core.h"
 
 namespace kvasir {
@@ -22,7 +23,7 @@ class SlotExports;
 
 enum class Verdict : uint8_t {
   kAdmitted,
-  kAdmittedOutOfMemory,  // memory is above maxmemory, and eviction cannot help
+  kAdmittedOutOfMemory,  // memory is above maxmemory and eviction cannot help, or the container is full
   kRefused,              // the client was sent an error, or is being closed
   kPostponed,            // the caller must keep the request and retry it
 };
@@ -58,7 +59,7 @@ class Admission {
   // check() for such a command while both hold. What is left depends on the request itself or on the data.
   [[gnu::always_inline]] Verdict check_request(Client& c, const Pending& p) {
     if (!p.command->accepts(p.request.argc) || c.user->restricted ||
-        ((core_.settings.maxmemory | core_.settings.maxmemory_clients) != 0 &&
+        ((core_.settings.maxmemory | core_.settings.maxmemory_clients | in_container_) != 0 &&
          needs_memory_check(*p.command)) ||
         (core_.is_replica() && (p.command->flags & kCmdReadonly) == 0) ||
         core_.keyspace.hold().holder != nullptr || (core_.keyspace.clustered() && !has_one_served_key(p)))
@@ -66,7 +67,8 @@ class Admission {
       return check(c, p, Origin::kClient);
     }
     // Other threads allocate too, so the limit may have been passed since.
-    DCHECK(core_.settings.maxmemory != 0 || check(c, p, Origin::kClient) == Verdict::kAdmitted);
+    DCHECK((core_.settings.maxmemory | in_container_) != 0 ||
+           check(c, p, Origin::kClient) == Verdict::kAdmitted);
     c.last_command = p.command;
     return Verdict::kAdmitted;
   }
@@ -82,7 +84,7 @@ class Admission {
 
  private:
   // Whether the server is above a limit, or the command writes while databases have limits.
-  [[nodiscard]] bool needs_memory_check(const Command& command) const;
+  [[nodiscard]] bool needs_memory_check(const Command& command);
   // Whether the role lets the server answer reads.
   [[nodiscard]] bool serves_reads() const;
   [[nodiscard, gnu::always_inline]] bool has_one_served_key(const Pending& p) const {
@@ -115,6 +117,9 @@ class Admission {
 
   Core& core_;
   const Parts parts_;
+  ContainerGuard container_{&core_};
+  int64_t in_container_ =
+      0;  // 1 if a cgroup limits the memory; an integer, to be tested with the other limits
   PauseScope pause_scope_ = PauseScope::kNone;  // the strictest seen since the last refresh_pauses()
   bool gates_writes_ = false;  // a slot export or the replication throttle may postpone writes
 };

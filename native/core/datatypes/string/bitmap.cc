@@ -55,6 +55,7 @@ void setbit_command(Call& call) {
   }
   KeyWriter key = write_key(call, 1);
   if (!check_type(call, key, Type::kString)) return;
+  if (!check_padding_room(call, key, (offset >> 3) + 1)) return;
   const WritableBits bits = prepare_bits(key, offset);
   const uint64_t old = bitmap::field(bits.bytes, offset, 1);
   const bool differs = bits.grown || old != static_cast<uint64_t>(value);

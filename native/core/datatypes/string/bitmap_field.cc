@@ -161,6 +161,7 @@ void bitfield_generic(Call& call, bool read_only) {
 
   KeyWriter key = write_key(call, k);
   if (!check_type(call, key, Type::kString)) return;
+  if (!check_padding_room(call, key, (last_written >> 3) + 1)) return;
   const WritableBits bits = prepare_bits(key, last_written);
   uint64_t changes = run_field_operations(call, count, bits);
   if (changes == 0 && bits.grown) {

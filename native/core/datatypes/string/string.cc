@@ -361,6 +361,7 @@ void setrange_command(Call& call) {
   if (!check_string_size(call, offset, part.size)) return;
   const auto start = static_cast<size_t>(offset);
   const size_t size = std::max(old_size, start + part.size);
+  if (!check_padding_room(call, key, size)) return;
   const StringEditor string(key, size);
   string.fill_zero(old_size, start);
   string.write(start, part);

@@ -88,5 +88,8 @@ class StringEditor {
 
 // Whether a string of `size` bytes may grow by `more`. If not, replies with an error.
 bool check_string_size(const Call& call, int64_t size, size_t more);
+// Whether a container without maxmemory can bear padding the string to `size` bytes. If not, replies with an
+// error.
+bool check_padding_room(const Call& call, const KeyWriter& key, size_t size);
 
 }  // namespace kvasir

@@ -1,0 +1,39 @@
+#include "engine/memory/container_guard.h"
+
+#include <algorithm>
+
+#include "commands/memory_room.h"
+#include "state/core.h"
+
+namespace kvasir {
+
+namespace {
+constexpr uint64_t kGuardMeasurementLastsUs = 100'000;
+constexpr size_t kLimitPerSaveReserve = 10;
+}  // namespace
+
+bool ContainerGuard::is_full() {
+  if (!is_limited_by_container_alone(core_)) return false;
+  const size_t used = used_memory();
+  if (used >= max_used_ || core_.mono_us >= valid_until_us_) measure(used);
+  return used >= max_used_;
+}
+
+void ContainerGuard::measure(size_t used) {
+  const auto limit = static_cast<size_t>(core_.settings.system_memory);
+  const size_t reserve = std::max(kMinWorkingMemory, limit / kLimitPerSaveReserve);
+  // The copies of a running save are what the reserve is for.
+  const size_t spare = spare_memory(core_) + core_.keyspace.snapshot_memory().copies();
+  valid_until_us_ = core_.mono_us + kGuardMeasurementLastsUs;
+  if (spare > reserve) {
+    used_when_full_ = 0;
+    // The process can grow by more than used_memory does.
+    max_used_ = used + 1 + (spare - reserve) / 2;
+    return;
+  }
+  if (used_when_full_ == 0) used_when_full_ = used;
+  // Deletions leave gaps that stay resident. New data may fill them, unless that takes more of the reserve.
+  max_used_ = spare > reserve / 2 ? std::min(used_when_full_, used + reserve / 8) : 0;
+}
+
+}  // namespace kvasir
