@@ -78,7 +78,10 @@ function recognise(
   if (retention.kind === 'stopped') {
     const { resume, seal } = retention;
     const isSamePoint = file.resume?.id === resume?.id && file.resume?.offset === resume?.offset;
-    return seal === file.seal ? { copy, resume: isSamePoint ? resume : (file.resume ?? resume) } : null;
+    if (seal === file.seal) return { copy, resume: isSamePoint ? resume : (file.resume ?? resume) };
+    // The node's own appends after its stop, as release 0.9.0 made them, take no write away.
+    const hasGrown = file.mark.format === 'aof' && file.mark.length > known.length;
+    return hasGrown && verdict === 'complete' ? { copy, resume: null } : null;
   }
   return { copy: isWhole(file.mark, known, retention, boot) ? copy : asPartial(copy), resume: file.resume };
 }

@@ -67,6 +67,7 @@ void Reactor::start_cold_reads() {
 
 void Reactor::halt() {
   turn_.halted = true;
+  engine_->propagator.seal();
   listeners_.close();
 }
 
@@ -77,6 +78,7 @@ void Reactor::drop_primary_port_sockets() {
 
 void Reactor::drop_connections() {
   halt();
+  engine_->propagator.abandon();
   drop_primary_port_sockets();
   connections_.for_each([this](Connection& c) { connections_.close(c); });
   dismissals_.drop();
@@ -123,7 +125,7 @@ void Reactor::turn() {
   if (io_threads_.take_reports()) poller_->poll();
   collect_handshakes();
   reader_.receive();
-  links_.run();
+  if (!turn_.halted) links_.run();
   replies_.reference_from = static_cast<size_t>(zero_copy_threshold(engine_->core.settings));
   // Updates the memory peak, because the reads may have allocated large arguments.
   engine_->load.note_used();
@@ -159,9 +161,10 @@ void Reactor::collect_handshakes() {
 }
 
 void Reactor::resume_waiting_clients() {
+  if (turn_.halted) return;
   if (cold_reads_ != nullptr) cold_reads_->resume(connections_.touched());
   if (engine_->admission.refresh_pauses()) runner_.resume_postponed();
-  if (engine_->core.migration != nullptr && !turn_.halted) {
+  if (engine_->core.migration != nullptr) {
     if (migrate_links_.run()) poller_->wake();
     if (finish_migration(engine_->core, engine_->exports, engine_->stream, engine_->propagator,
                          engine_->waits))
@@ -280,7 +283,7 @@ void Reactor::finish_turn() {
     }
   }
   release_turn_memory();
-  const bool more = engine_->background.between_turns();
+  const bool more = !turn_.halted && engine_->background.between_turns();
   // Output of background work is sent now. If it waited for the next turn, the invalidation messages for
   // evicted keys would count as used memory and cause more evictions.
   if (engine_->wants_turn() || writer_.has_queued()) deliver();
@@ -432,7 +435,7 @@ void Reactor::run_cron() {
   cron_timer_set_ = false;
   listeners_.resume();
   update_sleep(began);
-  if (core.debug.cron_paused) return;
+  if (core.debug.cron_paused || turn_.halted) return;
   engine_->background.cron(cron_hz_);
   engine_->load.cron(core.counters, cron_hz_);
   core.client_peaks.advance(core.mono_s);

@@ -54,7 +54,8 @@ class Reactor final : private ConnectionHandler {
   void cron(int64_t hz);
 
   // Stops accepting, reading and executing after the running request, because the server is about to end and
-  // further writes would be lost. Pending replies are still sent.
+  // further writes would be lost. Background work stops too, so the data stay as they are. Pending replies
+  // are still sent.
   void halt();
   // See PrimaryPort::drop_sockets().
   void drop_primary_port_sockets();

@@ -1,9 +1,11 @@
 /** The nodes of a cluster round (round.ts), across their restarts, and a log of their events. */
+
 import { appendFileSync, cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { FaultyDisk } from '../../support/faulty-disk.js';
 import { addHost, createRouter, nodeAddress, onHost, PORT } from '../../support/namespaces.js';
 import { type RespArgument, RespError } from '../../support/resp-client.js';
+import { addExpiringKeys } from '../expiring-stop.js';
 import { eventually, Finding, ServerProcess } from '../walk/process.js';
 import { type Event, eventsInLog } from './excuses.js';
 import { isDurable, type Plan, type RoundSettings } from './plan.js';
@@ -14,6 +16,9 @@ export const SHARDS = [
   { first: 5461, last: 10_922, key: '{c}barrier' },
   { first: 10_923, last: 16_383, key: '{a}barrier' },
 ] as const;
+
+/** Of the keys that expire while a node stops. */
+export const EXPIRING_PREFIX = 'expiring:';
 
 /** By shard, the key that stays in it. The last ones move to the shards that a round adds (resize.ts). */
 export const BARRIER_KEYS = [...SHARDS.map(({ key }) => key), '{d}barrier', '{e}barrier'];
@@ -220,6 +225,7 @@ export class Cluster {
   async shutDown(node: Node): Promise<void> {
     const { process } = node;
     node.exitExpected = true;
+    await addExpiringKeys(process, EXPIRING_PREFIX);
     process.signal('SIGTERM');
     await eventually(
       () => `${node.name} does not exit after SIGTERM`,

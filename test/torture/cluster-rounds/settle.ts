@@ -5,7 +5,7 @@ import { RespError, type RespValue } from '../../support/resp-client.js';
 import { parseInfo, toRecord } from '../server.js';
 import { assertSameState, readKeys, type State } from '../state.js';
 import { eventually } from '../walk/process.js';
-import { BARRIER_KEYS, type Cluster, type Node } from './cluster.js';
+import { BARRIER_KEYS, type Cluster, EXPIRING_PREFIX, type Node } from './cluster.js';
 import { confirmation, GROUP_NAME, isConfirmed, isDurable } from './plan.js';
 
 /** A line of CLUSTER NODES. */
@@ -243,7 +243,11 @@ export async function settle<Readings>(
       const view = await agreedView(cluster);
       if (isDurable(cluster.settings.mode)) await checkController(cluster);
       const readings = await read(view);
-      const state = await readConverged(cluster, view, isWanted);
+      const state = await readConverged(
+        cluster,
+        view,
+        (key) => !key.startsWith(EXPIRING_PREFIX) && isWanted(key),
+      );
       await check(state, view);
       if (`${await agreedView(cluster)}` !== `${view}`) throw new Error('the roles keep changing');
       checkpoint = { time, view, state, readings };

@@ -1,8 +1,10 @@
 /** Actions of an operator: saves, rewrites, settings, flushes, restarts and changes of the topology. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../interop/differential/random.js';
+import { addExpiringKeys } from '../expiring-stop.js';
 import { keyless } from '../operation.js';
 import { type Action, needsReplica } from './action.js';
+import { VOLATILE_PREFIX } from './clients.js';
 import type { Node } from './node.js';
 import { LIMITS, SETTINGS, VALKEY_SETTINGS } from './plan.js';
 import { eventually } from './process.js';
@@ -51,6 +53,7 @@ export function guaranteeEverything(walk: Walk, node: Node): void {
 
 async function shutDown(walk: Walk, node: Node, random: Random, options?: string[]): Promise<void> {
   const { process } = node;
+  await addExpiringKeys(process, VOLATILE_PREFIX);
   if (options === undefined) process.signal('SIGTERM');
   const refused = options === undefined ? [] : [walk.command(node, 'SHUTDOWN', ...options)];
   await Promise.race([process.exited, sleep(OPERATOR_WAIT_MS, undefined, { ref: false }), ...refused]);

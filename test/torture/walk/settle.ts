@@ -2,6 +2,7 @@
  * The end of a walk (walk.ts): all faults stop, and the nodes must recover, agree, and leave their final
  * state on disk.
  */
+import { addExpiringKeys } from '../expiring-stop.js';
 import { assertSameState, readKeys } from '../state.js';
 import { VOLATILE_PREFIX } from './clients.js';
 import type { Node } from './node.js';
@@ -103,6 +104,7 @@ async function compareReplicas(walk: Walk): Promise<void> {
 
 async function shutDown(walk: Walk, node: Node): Promise<void> {
   const { process } = node;
+  await addExpiringKeys(process, VOLATILE_PREFIX);
   process.signal('SIGTERM');
   await eventually(
     () => `${node.name} does not shut down: ${process.lastWarnings}`,

@@ -169,6 +169,10 @@ void Propagator::append(int db, std::span<const Slice> argv, uint8_t targets, Sl
   AofWriter& aof = parts_.aof;
   ReplicationLog& stream = parts_.stream;
   if (targets == kToNobody) return;
+  if (log_state_ != LogState::kOpen && targets != kToReplicas) [[unlikely]] {
+    DCHECK(log_state_ == LogState::kAbandoned);
+    return;
+  }
   if (core_.is_replica()) [[unlikely]] {
     // A replica's own writes and evictions are local: its replicas get the primary's log unchanged.
     if (aof.active() && (targets & kToAof) != 0) aof.insert(db, argv);
@@ -210,7 +214,8 @@ void Propagator::request_acks() {
 }
 
 void Propagator::note_time() {
-  if (parts_.aof.timestamps && parts_.aof.active()) parts_.aof.note_time(core_.wall_s);
+  if (parts_.aof.timestamps && parts_.aof.active() && log_state_ == LogState::kOpen)
+    parts_.aof.note_time(core_.wall_s);
 }
 
 bool Propagator::persist() {

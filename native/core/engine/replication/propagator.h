@@ -5,6 +5,7 @@
 // ends.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -72,7 +73,14 @@ class Propagator {
   // Writes a timestamp annotation to the AOF if one is due. Must not be called inside MULTI.
   void note_time();
 
+  // The server has stopped, and its files are final. A later change of the data is a fault.
+  void seal() { log_state_ = std::max(log_state_, LogState::kSealed); }
+  // The server ends as by a crash, perhaps inside a command. Later changes are dropped.
+  void abandon() { log_state_ = LogState::kAbandoned; }
+
  private:
+  enum class LogState : uint8_t { kOpen, kSealed, kAbandoned };
+
   // propagate() for any command but a top-level write with a single effect.
   [[gnu::noinline]] void propagate_effects(const Call& call, bool changed);
   EffectGroup& group_of(Execution& execution);
@@ -85,6 +93,7 @@ class Propagator {
 
   Core& core_;
   const Parts parts_;
+  LogState log_state_ = LogState::kOpen;
   std::unique_ptr<EffectGroup> spare_group_;  // reused by the next transaction, to avoid allocations
   const Execution* demoted_by_ = nullptr;     // the transaction whose commit makes this server a replica
 };
