@@ -125,62 +125,6 @@ TEST(a_full_disk) {
   CHECK(told > 0);
 }
 
-// A file with the text in it, written by a writer that installs it at `to`.
-FileWriter::Options installing(const std::string& path, const std::string& to) {
-  FileWriter::Options options;
-  options.path = path;
-  options.install_as = to;
-  return options;
-}
-
-TEST(takes_the_place_of_another_file) {
-  const std::string path = temporary_path();
-  const std::string to = temporary_path();
-  FileWriter writer(open(path.c_str(), O_WRONLY | O_CLOEXEC), installing(path, to));
-  std::unique_ptr<Chunk> chunk = writer.take_chunk();
-  chunk->bytes = "new";
-  writer.push(std::move(chunk));
-  CHECK(contents(to).empty());
-  writer.finish();
-  writer.wait();
-  CHECK(writer.error().operation == nullptr);
-  CHECK_EQ(contents(to), std::string("new"));
-  CHECK(access(path.c_str(), F_OK) != 0);
-  // Giving it up is too late.
-  writer.abandon();
-  CHECK_EQ(contents(to), std::string("new"));
-  unlink(to.c_str());
-}
-
-TEST(does_not_take_the_place_of_a_folder) {
-  const std::string path = temporary_path();
-  FileWriter writer(open(path.c_str(), O_WRONLY | O_CLOEXEC), installing(path, "/tmp"));
-  writer.finish();
-  writer.wait();
-  CHECK_EQ(std::string(writer.error().operation), std::string("rename"));
-  CHECK(writer.error().number != 0);
-  CHECK(access(path.c_str(), F_OK) == 0);
-  unlink(path.c_str());
-}
-
-// Whoever has given it up may write another file of that name.
-TEST(abandoned_takes_no_place) {
-  for (int round = 0; round < 50; round++) {
-    const std::string path = temporary_path();
-    const std::string to = temporary_path();
-    {
-      FileWriter writer(open(path.c_str(), O_WRONLY | O_CLOEXEC), installing(path, to));
-      writer.finish();
-      writer.abandon();
-      const bool installed = access(path.c_str(), F_OK) != 0;
-      writer.wait();
-      CHECK_EQ(access(path.c_str(), F_OK) != 0, installed);
-    }
-    unlink(path.c_str());
-    unlink(to.c_str());
-  }
-}
-
 TEST(abandoned) {
   const std::string path = temporary_path();
   const int fd = open(path.c_str(), O_WRONLY | O_CLOEXEC);

@@ -28,8 +28,11 @@ export class ServerId {
     const dataFile = config.bool('appendonly') ? aof.join('/') : rdb;
     if (this.#stored?.dataFile === dataFile) return this.#stored.id;
     const path = this.#stored?.path ?? joinPath(config.directory.path, 'backup-id');
+    // A server that gets its AOF by default has loaded the snapshot before.
+    const files = config.presets.has('appendonly') ? [dataFile, rdb] : [dataFile];
+    const places = files.map((file) => hashOf(path, file));
     try {
-      this.#stored = { id: this.#store(path, hashOf(path, dataFile), [rdb, ...aof]), path, dataFile };
+      this.#stored = { id: this.#store(path, places, [rdb, ...aof]), path, dataFile };
     } catch (error) {
       // A server that has its ID keeps archiving, and tries again at the next call.
       if (this.#stored === null) throw new BackupError(`Cannot store ${toUtf8(path)}: ${strerror(error)}`);
@@ -37,8 +40,8 @@ export class ServerId {
     return this.#stored.id;
   }
 
-  /** Returns the ID, after noting `place` as its present one. */
-  #store(path: string, place: string, names: readonly string[]): string {
+  /** Returns the ID, after noting the first of `wanted` as its present place. */
+  #store(path: string, wanted: readonly string[], names: readonly string[]): string {
     const fd = openSync(toPath(path), 'a+', 0o600);
     try {
       let text = readFileSync(fd, 'latin1');
@@ -49,9 +52,9 @@ export class ServerId {
       const [seed, ...lines] = text.split('\n');
       const entries = lines.map((line) => line.split(' ') as [id: string, place: string]);
       const places = new Map(entries);
-      const found = entries.findLast(([id]) => places.get(id) === place)?.[0];
-      const id = this.#stored?.id ?? found ?? hashOf(`${seed}\n`, path, ...names);
-      if (id !== found) writeFileSync(fd, `${text.endsWith('\n') ? '' : '\n'}${id} ${place}\n`);
+      const found = wanted.map((place) => entries.findLast(([id]) => places.get(id) === place)?.[0]);
+      const id = this.#stored?.id ?? found.find(Boolean) ?? hashOf(`${seed}\n`, path, ...names);
+      if (id !== found[0]) writeFileSync(fd, `${text.endsWith('\n') ? '' : '\n'}${id} ${wanted[0]}\n`);
       return id;
     } finally {
       // Clients do not wait for the disk. If the file is lost, the server's earlier chains stay as another deployment.

@@ -6,6 +6,7 @@ import { shellWord } from '../base/printable.js';
 import type { Config } from '../config/config.js';
 import { joinPath } from '../config/directory.js';
 import { ConfigError } from '../config/file.js';
+import { aofSettingOf, keepsAof } from '../persistence/choice/aof-setting.js';
 import { namesIn } from '../persistence/file-contents.js';
 
 const READ = constants.R_OK;
@@ -16,11 +17,12 @@ const CREATE_FILES = WRITE | constants.X_OK;
 export function requireUsableVolume(config: Config): void {
   const volume = config.directory.path;
   const need = (name: string, mode: number) => requireRight(volume, joinPath(volume, name), mode);
-  if (writesFiles(config)) need(volume, CREATE_FILES);
+  const hasAof = keepsAof(aofSettingOf(config, 'container'));
+  if (hasAof || writesFiles(config)) need(volume, CREATE_FILES);
   if (config.bool('cluster-enabled')) need(config.str('cluster-config-file'), WRITE);
   if (config.str('failover-group') !== '') need('group.conf', WRITE);
   let aofFiles: string[] = [];
-  if (config.bool('appendonly')) {
+  if (hasAof) {
     const [directory, aof] = [config.str('appenddirname'), config.str('appendfilename')];
     need(aof, READ);
     need(directory, CREATE_FILES);
@@ -36,7 +38,6 @@ export function requireUsableVolume(config: Config): void {
 
 function writesFiles(config: Config): boolean {
   return (
-    config.bool('appendonly') ||
     config.value('save').length > 0 ||
     config.bool('cluster-enabled') ||
     config.str('failover-group') !== '' ||

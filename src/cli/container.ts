@@ -8,7 +8,6 @@ import { ToolError } from '../client/errors.js';
 import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
 import { ConfigError } from '../config/file.js';
-import { implyAof } from '../config/implied-aof.js';
 import { openAddon } from '../native/addon.js';
 import type { ServerSetup } from '../server/configure.js';
 import { lastValue } from './cluster/local/node-config.js';
@@ -48,6 +47,7 @@ export function inContainer(start: ServerStart): ServerStart {
   return {
     ...start,
     bare: false,
+    inContainer: true,
     defaults: DEFAULTS,
     tempTag: containerTag(),
     // A container ends with its first process, even if a mounted file asks for a daemon.
@@ -56,7 +56,6 @@ export function inContainer(start: ServerStart): ServerStart {
       warnOfIgnoredVariables(process.env, setup.log);
       applyPassword(setup, secretOf('KVASIR_PASSWORD'), start.options.split('\n'));
       applyBusPassword(setup.config, secretOf('KVASIR_BUS_PASSWORD'));
-      implyAof(setup.config);
       deriveHttpBind(setup.config);
       requireUsableVolume(setup.config);
       requireAccess(setup);

@@ -31,6 +31,7 @@ export interface ServerStart {
   complete?: (setup: ServerSetup) => void;
   /** Replaces the pid in the names of temporary files. */
   tempTag?: string;
+  inContainer?: true;
   /** No argument was given. */
   bare: boolean;
   /** The program's path as it was called, for the process title and messages. */

@@ -13,7 +13,6 @@ import type { SlotFields } from '../native/rdb.js';
 import { ControllerFile } from '../node/controller-file.js';
 import { DataFiles } from '../node/data-files.js';
 import { NodesFile, NodesFileError } from '../node/nodes-file.js';
-import { checkSeal } from '../node/seal-check.js';
 import { flushData } from '../node/server-core.js';
 import { type Hosted, type NodeDependencies, serverHost } from '../node/server-host.js';
 import { busPortOf, HIGHEST_PORT } from '../node/settings.js';
@@ -281,9 +280,8 @@ export class Cluster implements ShardNode {
     this.ticker.start();
   }
 
-  /** Called once the data has been loaded at startup. @throws ServerError */
+  /** Called once the data has been loaded at startup. */
   loaded(): void {
-    checkSeal(this.#deps, this.host, this.dataFiles.verdict);
     this.#restored = true;
     this.dataFiles.limitToLoadedOffset();
     for (const change of this.#deferred.splice(0)) change();

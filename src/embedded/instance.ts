@@ -7,7 +7,6 @@ import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
 import { PrivateDirectory } from '../config/directory.js';
 import { checkDescriptor } from '../native/descriptors.js';
-import { SHARE_ONE_SERVER } from '../server/rdb-lock.js';
 import { Server, type StartOptions } from '../server/server.js';
 import { type Channel, openPipe } from './calls/channels.js';
 import { type Callers, makeCallers, wouldBlock } from './calls/synchronous.js';
@@ -21,6 +20,9 @@ import type { Address, ListenOptions, ReplicaState, RestEndpoint } from './types
 
 /** How many of the latest log warnings are quoted in an error. */
 const QUOTED_WARNINGS = 5;
+
+const SHARE_ONE_SERVER =
+  'If a module that starts the server runs twice, as in Next.js, keep one server with `globalThis.kv ??= start()`.';
 
 /** Plain data, so that it can be sent to a worker. */
 export interface InstanceSpec {
@@ -184,9 +186,8 @@ export class LocalInstance implements Instance {
    */
   #withWarnings(error: Error): Error {
     if (!(error instanceof ServerError)) return error;
-    const remedies = this.#warnings.some((text) => text.startsWith('Another server is using'))
-      ? [SHARE_ONE_SERVER]
-      : [];
+    const isShared = [error.message, ...this.#warnings].some((text) => text.startsWith('Another server '));
+    const remedies = isShared ? [SHARE_ONE_SERVER] : [];
     return new ServerError(error.code, [error.message, ...this.#warnings, ...remedies].join('\n  '));
   }
 }

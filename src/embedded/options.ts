@@ -5,7 +5,6 @@ import { strerror } from '../base/errno.js';
 import { type Config, findParameter } from '../config/config.js';
 import { joinPath, type PrivateDirectory } from '../config/directory.js';
 import { ConfigError, isDirective, loadDirectives, nearestDirective } from '../config/file.js';
-import { implyAof } from '../config/implied-aof.js';
 import { isMultiple } from '../config/parameter.js';
 import type { ParameterName } from '../config/parameters.js';
 import { splitWords } from '../config/quoting.js';
@@ -139,7 +138,6 @@ export function configureEmbedded(
   if (!anyGiven('port')) config.assign('port', '0');
   if (!anyGiven('loglevel', 'logfile')) config.assign('loglevel', 'warning');
   if (!anyGiven('save', 'dir', 'dbfilename')) config.assign('save', '');
-  if (config.value('save').length > 0) implyAof(config);
   // A stalled replica must not hold close() beyond the time limit of a test hook.
   if (!anyGiven('shutdown-timeout')) config.assign('shutdown-timeout', '1');
   if (!usesFiles && !anyGiven('repl-diskless-load')) config.assign('repl-diskless-load', 'swapdb');

@@ -2,13 +2,9 @@
 
 import { ServerError } from '../base/server-error.js';
 import type { Config } from '../config/config.js';
-import { joinPath } from '../config/directory.js';
 import { groupFileName } from '../config/group.js';
 import { NodesFileError } from '../node/nodes-file.js';
-import type { NodeDependencies } from '../node/server-host.js';
-import { hasData } from '../persistence/file-contents.js';
 import type { Found, GroupFiles } from './files.js';
-import { holdsData } from './holdings.js';
 import type { Member } from './member.js';
 import { isWitness } from './roster.js';
 import type { GroupSettings } from './world.js';
@@ -45,15 +41,4 @@ export function checkKind(member: Member | null, settings: GroupSettings): void 
     'ERR_KVASIR_CONFIG',
     `This directory belongs to ${kind}. To change failover-witness, start with an empty directory.`,
   );
-}
-
-/** An empty newcomer takes any group's data, and the sync removes its RDB file. */
-export function checkEmptiness({ aof, config, log, native }: NodeDependencies): void {
-  const rdb = config.str('dbfilename');
-  if (!aof.foundAtStart || holdsData(native) || !hasData(joinPath(config.directory.path, rdb))) return;
-  const problem = `The append-only file is empty, but ${rdb} has data.`;
-  log.warning(
-    `${problem} To start from them, remove ${config.str('appenddirname')}; otherwise remove ${rdb}.`,
-  );
-  throw new ServerError('ERR_KVASIR_LOAD', problem);
 }

@@ -13,7 +13,6 @@ import { durableStatus } from '../controller/status.js';
 import { busKeys, explainRefusal, isInProtectedMode } from '../node/bus-keys.js';
 import { DataFiles } from '../node/data-files.js';
 import { NodesFileError } from '../node/nodes-file.js';
-import { checkSeal } from '../node/seal-check.js';
 import { type Hosted, type NodeDependencies, serverHost } from '../node/server-host.js';
 import { busPortOf, HIGHEST_PORT } from '../node/settings.js';
 import type { ShardNode } from '../node/shard-node.js';
@@ -24,7 +23,7 @@ import type { Departure, ShardHost } from '../shard/host.js';
 import { Announcer } from './announcer.js';
 import { ClientPorts } from './client-ports.js';
 import { GroupCommands } from './commands.js';
-import { checkEmptiness, checkKind, checkName, openFiles } from './directory-checks.js';
+import { checkKind, checkName, openFiles } from './directory-checks.js';
 import { GroupFiles } from './files.js';
 import { Inventory } from './holdings.js';
 import { GroupPlane } from './plane.js';
@@ -168,10 +167,8 @@ export class Group implements ShardNode {
     this.host.start();
   }
 
-  /** Called once the data have been loaded at start-up. @throws ServerError */
+  /** Called once the data have been loaded at start-up. */
   loaded(): void {
-    if (!this.isControlled && !this.#wasMember) checkEmptiness(this.#deps);
-    if (!this.#settings.isWitness) checkSeal(this.#deps, this.host, this.dataFiles.verdict);
     this.#isLoaded = true;
     this.dataFiles.limitToLoadedOffset();
     this.host.loaded(this.dataFiles.verdict, this.#wasMember);

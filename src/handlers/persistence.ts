@@ -61,6 +61,7 @@ export function debugReload(call: CommandCall, args: string[]): Reply | Promise<
   }
   if (saveFirst && !server.rdb.save()) return FAILED;
   const finish = (result: string): Reply => {
+    if (!saveFirst) server.aof.changedWithoutLog();
     if (result !== 'ok') return NOT_LOADED;
     server.log.notice('DB reloaded by DEBUG RELOAD');
     return OK;

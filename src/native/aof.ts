@@ -68,6 +68,8 @@ export interface AofBinding {
   flush(): boolean;
   /** flush(), then a background fsync. */
   startSync(): void;
+  /** Whether the writes before the last startSync() are durable. That never comes true after an error or a stop(). */
+  hasSynced(): boolean;
   /** flush(), then fsync. False: some writes are not on disk. */
   sync(): boolean;
   /** sync(), then closes. */

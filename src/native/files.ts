@@ -1,4 +1,5 @@
 /** File operations that need no server. */
+import type { HeaderField } from './rdb.js';
 import type { Int } from './types.js';
 
 /** Statistics of the values of one type in one database; sizes in bytes. */
@@ -38,14 +39,6 @@ export interface RdbFindings {
   readonly profiles: readonly (readonly RdbProfile[])[];
 }
 
-/** What the header of an RDB file says of its making. */
-export interface RdbOrigin {
-  /** The Unix time at which the snapshot began; 0 if unknown. */
-  readonly created: number;
-  /** SaveFileOptions.aofState; '' if the file has none. */
-  readonly aofState: string;
-}
-
 export interface FilesBinding {
   /** See descriptors.ts. Returns a descriptor, or a negated errno. */
   openDescriptor(path: string, flags: Int): Int;
@@ -60,7 +53,10 @@ export interface FilesBinding {
    * False if that failed.
    */
   copyPosixAcl(path: string, fd: Int): boolean;
-  readRdbOrigin(path: string): RdbOrigin;
+  /** Whether a server, perhaps the caller, has locked that file (native/core/persist/aof/aof_lock.h). */
+  isLocked(directory: string, name: string): boolean;
+  /** Empty unless the file begins as an RDB file does. */
+  readRdbHeader(path: string): readonly HeaderField[];
   /** Reads an RDB file to its end; undefined if it cannot be opened. `profiled` adds statistics of the values. */
   checkRdb(path: string, profiled: boolean): RdbFindings | undefined;
 }

@@ -72,6 +72,12 @@ export interface SlotImportRecord {
   slots: readonly Int[];
 }
 
+/** An AUX field at the start of an RDB file. */
+export interface HeaderField {
+  name: string;
+  value: string;
+}
+
 export interface SaveFileOptions {
   /** The file is an AOF base. */
   aofBase: boolean;
@@ -79,8 +85,6 @@ export interface SaveFileOptions {
   keepCache: boolean;
   /** Sync the file periodically while writing it. */
   incrementalFsync: boolean;
-  /** The path (latin1) to rename the file to, once it is complete and synced. */
-  installAs?: string;
   /** CPU affinity of the writer thread; by default that of the main thread. */
   cpus?: Int[] | undefined;
   /** Write commands (AOF format) instead of RDB. */
@@ -100,8 +104,8 @@ export interface SaveFileOptions {
   slotImports?: readonly SlotImportRecord[];
   /** RDB only: slots in a key-by-key migration (native/core/persist/rdb/load_types.h). */
   openSlots?: string;
-  /** RDB only: the state of the AOF beside the file (src/server/found-aof.ts). */
-  aofState?: string;
+  /** RDB only: further fields (src/persistence/choice/rdb-header.ts). */
+  header?: readonly HeaderField[];
 }
 
 /** The migrations that a data file records. */

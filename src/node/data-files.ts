@@ -8,6 +8,7 @@ import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ReplicationFields } from '../native/rdb.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
+import type { DataFile } from '../persistence/choice/choose.js';
 import type { Rdb } from '../persistence/rdb.js';
 import { newId } from '../replication/history.js';
 import type { Replication } from '../replication/replication.js';
@@ -19,6 +20,7 @@ import {
   OTHER_SHARD,
   runningDurability,
   USED_STANDALONE,
+  vouchedFile,
   vouchesForAof,
   whenIncomplete,
 } from './durability.js';
@@ -79,8 +81,8 @@ export class DataFiles {
   /** The offset that the previous process was comparing with its replicas' when it ended. */
   readonly #recoveryOffset: number | undefined;
   /**
-   * The lowest offset to report while #unconfirmed. A replica reports no offset from its AOF. Before the
-   * controller has taken over, a complete copy must still beat a primary that has started empty.
+   * The lowest offset to report while #unconfirmed. A replica reports no offset from its AOF, but under
+   * gossip its data must still beat a primary that has started empty.
    */
   #leastOffset = 0;
   #trusted = false;
@@ -151,20 +153,25 @@ export class DataFiles {
     return this.assessLoad().intact ? 'complete' : 'incomplete';
   }
 
+  /** Before the load: see vouchedFile(). */
+  get vouchedFile(): DataFile | null {
+    return vouchedFile(this.#durability);
+  }
+
   assessLoad(): LoadedData {
     const { aof, config, native, rdb, isControlled } = this.#deps;
-    const loadedFile = aof.foundAtStart || rdb.loader.foundAtStart;
+    const loaded = aof.foundAtStart ? 'aof' : rdb.loader.foundAtStart ? 'snapshot' : null;
     // An empty file may be the only copy that has the last deletions.
-    const found = (isControlled() && loadedFile) || native.cluster.hasKeys();
-    // A node that has no AOF loads its RDB file instead, for which the record of an AOF does not vouch.
-    const isSubstitute = config.bool('appendonly') && rdb.loader.foundAtStart;
-    const complete = !isSubstitute && isComplete(this.#durability, config, loadedFile, found);
+    const found = (isControlled() && loaded !== null) || native.cluster.hasKeys();
+    const complete = isComplete(this.#durability, loaded, found);
     const intact = complete && found;
     const least = Number(config.bool('durable-replication') && !isControlled() && found);
-    if (intact) this.#leastOffset = least;
     // An AOF without keys may have the last deletions.
     const counts = found || !config.bool('durable-replication');
     const isFromAof = aof.foundAtStart && counts && vouchesForAof(this.#durability);
+    if (intact) this.#leastOffset = least;
+    // Without its AOF, a replica with save points would have reported the offset of its snapshot.
+    if (isFromAof && found && !isControlled() && config.value('save').length > 0) this.#leastOffset = 1;
     const aofOffset = aof.foundAtStart ? native.aof.loadedOffset() : -1;
     const inherited = aof.foundAtStart && aofOffset < 0 ? this.#recoveryOffset : undefined;
     // Releases up to 0.7 wrote offsets only in durable mode. Such an AOF lacks at most its last seconds, but a
@@ -269,21 +276,23 @@ export class DataFiles {
     return restarted;
   }
 
-  /** After the final save: the file that the next start loads has every write. */
-  get hasEveryWrite(): boolean {
-    const { aof, config, rdb } = this.#deps;
-    return config.bool('appendonly') ? aof.hasBase && aof.stats.writeOk : rdb.isCurrent && !this.#rdbRenamed;
+  /** After the final save: the file that the next start loads, if that has every write. */
+  get completeFile(): DataFile | null {
+    const { aof, rdb } = this.#deps;
+    if (aof.hasBase && aof.stats.writeOk) return 'aof';
+    if (aof.hasBase || !rdb.isCurrent || this.#rdbRenamed) return null;
+    return aof.isNewest ? 'aof' : 'snapshot';
   }
 
   /** Called after the final save. The caller saves nodes.conf. */
   shutDown(): void {
-    const { config, native } = this.#deps;
+    const { aof, native } = this.#deps;
     this.update();
     this.#isShutDown = true;
-    if (this.#trusted) this.#durability = cleanShutdown(config, false);
+    const file = this.completeFile;
+    if (this.#trusted) this.#durability = cleanShutdown(aof.isNewest ? 'aof' : 'snapshot', false);
     else if (this.#durability !== OTHER_SHARD)
-      this.#durability = this.hasEveryWrite
-        ? cleanShutdown(config, native.cluster.hasKeys())
-        : whenIncomplete(this.#durability);
+      this.#durability =
+        file === null ? whenIncomplete(this.#durability) : cleanShutdown(file, native.cluster.hasKeys());
   }
 }

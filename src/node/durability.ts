@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import type { Config } from '../config/config.js';
+import type { DataFile } from '../persistence/choice/choose.js';
 import { NO_RETENTION, type Retention } from '../shard/copy.js';
 
 /** The files may hold the data and the offset of another history: of a previous shard, or of writes that a failover lost. */
@@ -44,17 +45,20 @@ export function runningDurability(config: Config): string | null {
   return config.bool('appendonly') ? AOF_RECENT : null;
 }
 
-/**
- * The `durability` value to record if the file in use has every write at shutdown. The value says whether
- * that file is the AOF, because the next start may be configured to load the other kind of file.
- */
-export function cleanShutdown(config: Config, hasKeys: boolean): string {
-  return `clean-shutdown${config.bool('appendonly') ? '-aof' : ''}${hasKeys ? '' : '-empty'}`;
+/** The `durability` value to record if this file has every write at shutdown. */
+export function cleanShutdown(file: DataFile, hasKeys: boolean): string {
+  return `clean-shutdown${file === 'aof' ? '-aof' : ''}${hasKeys ? '' : '-empty'}`;
 }
 
 /** Whether the last process wrote the AOF until its end. Any other AOF may have any age. */
 export function vouchesForAof(recorded: string | null): boolean {
   return recorded !== null && /^(aof-|clean-shutdown-aof)/.test(recorded);
+}
+
+/** The file in which the last process says that it left its data. */
+export function vouchedFile(recorded: string | null): DataFile | null {
+  if (vouchesForAof(recorded)) return 'aof';
+  return recorded?.startsWith('clean-shutdown') ? 'snapshot' : null;
 }
 
 /** What is left of a record if the files may lack writes. */
@@ -63,21 +67,15 @@ export function whenIncomplete(recorded: string | null): string | null {
 }
 
 /**
- * Whether the data files hold every acknowledged write. `loaded`: a file was loaded. `found`: the data files
- * are known not to have been deleted, even before an earlier start.
+ * Whether the loaded file holds every acknowledged write. `found`: the data files are known not to have been deleted, even
+ * before an earlier start.
  */
-export function isComplete(
-  recorded: string | null,
-  config: Config,
-  loaded: boolean,
-  found: boolean,
-): boolean {
-  if (recorded === cleanShutdown(config, false)) return true;
-  if (recorded === cleanShutdown(config, true)) return loaded;
-  const loadedAof = found && config.bool('appendonly');
-  return (
-    recorded !== null && loadedAof && (recorded === AOF_SYNCED || recorded === aofWritten(bootId() ?? ''))
-  );
+export function isComplete(recorded: string | null, loaded: DataFile | null, found: boolean): boolean {
+  const file = vouchedFile(recorded);
+  if (file === null || (loaded ?? file) !== file) return false;
+  if (recorded === cleanShutdown(file, false)) return true;
+  if (recorded === cleanShutdown(file, true)) return loaded !== null;
+  return loaded !== null && found && (recorded === AOF_SYNCED || recorded === aofWritten(bootId() ?? ''));
 }
 
 export const DURABILITY_PARAMETERS = ['appendonly', 'appendfsync', 'no-appendfsync-on-rewrite'];

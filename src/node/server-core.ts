@@ -3,12 +3,13 @@
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
+import { filesOf, sealOf } from '../persistence/file-marks.js';
 import type { Rdb } from '../persistence/rdb.js';
 import { newId } from '../replication/history.js';
 import type { Replication } from '../replication/replication.js';
 import { NO_RETENTION, type ResumePoint, rdbMark } from '../shard/copy.js';
 import type { ShardCore } from '../shard/core.js';
-import { aofMarkOf, filesOf, hasPlainTail, sealOf } from '../shard/file-marks.js';
+import { aofMarkOf, hasPlainTail } from '../shard/file-marks.js';
 import type { LoadedFile } from '../shard/recover.js';
 import type { DataFiles } from './data-files.js';
 import { bootId, retentionOf } from './durability.js';
@@ -36,7 +37,7 @@ export function flushData({
 function loadedFile({ aof, config, native, rdb, replication }: CoreDependencies): LoadedFile | null {
   const common = { hasKeys: native.cluster.hasKeys(), hasPlainTail: false, isSyncFile: false, resume: null };
   if (aof.foundAtStart) {
-    const paths = aof.paths!;
+    const paths = aof.listedPaths;
     const offset = native.aof.loadedOffset();
     return {
       ...common,
@@ -71,6 +72,7 @@ function resume(
   } else if (point === null) {
     // The core starts at 0 after an AOF, and would record that lower offset in it.
     native.replication.setOffset(file.offset);
+    history.renew();
   } else if (replication.following) {
     replicaSide.restored(point.id, point.offset, point.db);
   } else {
@@ -88,9 +90,11 @@ export function serverCore(deps: CoreDependencies, pauseWrites: (paused: boolean
     bootId,
     loadedFile: () => loadedFile(deps),
     retention: () => (aof.hasBase ? retentionOf(config) : NO_RETENTION),
-    aofMark: () => aof.paths && aofMarkOf(aof.paths),
-    finalSeal: () =>
-      dataFiles.hasEveryWrite ? sealOf(config.bool('appendonly') ? filesOf(aof.paths!) : [rdb.path]) : null,
+    aofMark: () => (aof.paths !== null || aof.isNewest ? aofMarkOf(aof.listedPaths) : null),
+    finalSeal: () => {
+      const file = dataFiles.completeFile;
+      return file && sealOf(file === 'aof' ? filesOf(aof.listedPaths) : [rdb.path]);
+    },
 
     newId,
     resume: (file, point) => resume(deps, file, point),

@@ -18,7 +18,7 @@ export interface ShardNode {
   readonly refusesSyncs: boolean;
   /** Opens the bus. @throws ServerError */
   start(): Promise<void>;
-  /** Called once the data have been loaded at start-up. @throws ServerError */
+  /** Called once the data have been loaded at start-up. */
   loaded(): void;
   /** Makes a server that keeps no files write the node's files from now on. */
   keepFiles(): void;

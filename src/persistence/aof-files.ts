@@ -7,6 +7,7 @@ import {
   closeSync,
   constants,
   fdatasyncSync,
+  linkSync,
   mkdirSync,
   openSync,
   readdirSync,
@@ -25,7 +26,7 @@ import { syncDirectory } from '../base/sync-directory.js';
 import { type ReplaceStep, replaceTextFile } from '../base/text-file.js';
 import { joinPath } from '../config/directory.js';
 import { openForCore } from '../native/descriptors.js';
-import { Manifest, ManifestError } from './aof-manifest.js';
+import { isAofPart, Manifest, ManifestError } from './aof-manifest.js';
 import { removeFile } from './replace-file.js';
 
 export interface AofLocation {
@@ -48,6 +49,8 @@ export class AofInaccessible extends AofFatal {}
 export class AofFiles {
   readonly #place: AofLocation;
   readonly #log: Log;
+  /** The descriptors of pin(), by path. */
+  readonly #pinned = new Map<string, number>();
 
   constructor(place: AofLocation, log: Log) {
     this.#place = place;
@@ -60,7 +63,25 @@ export class AofFiles {
   }
 
   absolute(path: string): Buffer {
-    return toPath(joinPath(this.#place.root(), path));
+    const fd = this.#pinned.get(path);
+    return toPath(fd === undefined ? joinPath(this.#place.root(), path) : `/proc/self/fd/${fd}`);
+  }
+
+  /**
+   * Opens the files of an AOF that this server has not locked, so that they stay readable if another one starts and
+   * rewrites it. `paths` are absolute, and in the manifest's order.
+   */
+  pin({ files }: Manifest, paths: readonly string[]): Disposable {
+    for (const [i, { name }] of files.entries())
+      this.#attempt(`Can't open the append-only file ${name}`, () => {
+        this.#pinned.set(this.inside(name), openSync(toPath(paths[i]!), 'r'));
+      });
+    return {
+      [Symbol.dispose]: () => {
+        for (const fd of this.#pinned.values()) closeSync(fd);
+        this.#pinned.clear();
+      },
+    };
   }
 
   get temporaryIncrement(): string {
@@ -83,10 +104,8 @@ export class AofFiles {
   /** The names of this AOF's base and increment files in the directory. */
   parts(): string[] {
     const { appenddirname, appendfilename } = this.#place;
-    return readdirSync(this.absolute(appenddirname), 'latin1').filter(
-      (name) =>
-        name.startsWith(appendfilename) &&
-        /^\.\d+\.(base\.rdb|base\.aof|incr\.aof)$/.test(name.slice(appendfilename.length)),
+    return readdirSync(this.absolute(appenddirname), 'latin1').filter((name) =>
+      isAofPart(appendfilename, name),
     );
   }
 
@@ -244,6 +263,17 @@ export class AofFiles {
   rename(from: string, to: string): string | null {
     try {
       renameSync(this.absolute(from), this.absolute(to));
+      return null;
+    } catch (error) {
+      return strerror(error);
+    }
+  }
+
+  /** As rename(), but both names stay. Replaces a file that has the new one. */
+  link(from: string, to: string): string | null {
+    this.remove(to);
+    try {
+      linkSync(this.absolute(from), this.absolute(to));
       return null;
     } catch (error) {
       return strerror(error);

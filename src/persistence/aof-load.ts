@@ -35,6 +35,8 @@ export interface AofLoadDependencies {
   readonly appendfilename: string;
   /** aof-load-truncated */
   readonly loadTruncated: () => boolean;
+  /** Leaves the files as they are: a torn tail is only skipped. */
+  readonly isReadOnly: boolean;
   /** aof-json-dialect */
   readonly jsonDialect: ModuleDialect | 'auto';
   /** Deletes everything that the files restore. */
@@ -75,37 +77,6 @@ export async function loadAof(manifest: Manifest, deps: AofLoadDependencies): Pr
     if (done) return value;
     arg = await (value ?? new Promise<undefined>((resolve) => setImmediate(() => resolve(undefined))));
   }
-}
-
-/** A snapshot whose data the AOF must load to. Otherwise the start fails with `refusal`. */
-export interface RivalSnapshot {
-  readonly path: Buffer;
-  readonly refusal: Error;
-}
-
-/** As loadAof(), after a load of the rival that leaves only its digest. @throws its refusal */
-export async function loadAofLike(
-  rival: RivalSnapshot,
-  manifest: Manifest,
-  deps: AofLoadDependencies,
-  isClosed: () => boolean,
-): Promise<AofLoadResult> {
-  const { native, log } = deps;
-  // Taken in the loading state, in which nothing expires.
-  const digest = (): string => native.debug.digest() + native.aof.digestDocuments();
-  log.notice('Checking that the AOF has the same data as the RDB file, which is newer');
-  native.aof.setLoading(true, 0);
-  const end = await deps.loadRdb(rival.path, false);
-  if (isClosed()) return nothing('failed');
-  const expected = end === null ? null : digest();
-  deps.clear();
-  native.aof.setLoading(false, 0);
-  const loaded = await loadAof(manifest, deps);
-  if (isClosed()) return loaded;
-  native.aof.extendLoading(true);
-  if (loaded.outcome === 'failed' || digest() !== expected) throw rival.refusal;
-  native.aof.extendLoading(false);
-  return loaded;
 }
 
 /** As loadAof(), but blocks the event loop. */
@@ -263,7 +234,7 @@ function* loadFile(file: AofFile, deps: AofLoadDependencies, pass: Pass, last: b
 function interpretEnd(
   name: string,
   step: AofLoadStep,
-  { files, log, loadTruncated }: AofLoadDependencies,
+  { files, isReadOnly, log, loadTruncated }: AofLoadDependencies,
 ): AofLoaded {
   switch (step.status) {
     case 'more':
@@ -291,8 +262,8 @@ function interpretEnd(
   if (step.inTransaction) log.warning(`Revert incomplete MULTI/EXEC transaction in AOF file ${name}`);
   if (loadTruncated()) {
     log.warning(`!!! Warning: short read while loading the AOF file ${name}!!!`);
-    log.warning(`!!! Truncating the AOF ${name} at offset ${step.validUpTo} !!!`);
-    const error = files.truncate(name, step.validUpTo);
+    if (!isReadOnly) log.warning(`!!! Truncating the AOF ${name} at offset ${step.validUpTo} !!!`);
+    const error = isReadOnly ? null : files.truncate(name, step.validUpTo);
     if (error === null) {
       log.warning(`AOF ${name} loaded anyway because aof-load-truncated is enabled`);
       return 'truncated';

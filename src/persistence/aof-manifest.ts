@@ -85,6 +85,12 @@ function parseLine(text: string, number: number): AofFile {
   return { name, seq, type };
 }
 
+/** Whether `name` is that of a base or an increment of this AOF. */
+export function isAofPart(appendfilename: string, name: string): boolean {
+  const suffix = name.slice(appendfilename.length);
+  return name.startsWith(appendfilename) && /^\.\d+\.(base\.rdb|base\.aof|incr\.aof)$/.test(suffix);
+}
+
 interface Parts {
   readonly base: AofFile | null;
   readonly history: readonly AofFile[];
@@ -201,6 +207,17 @@ export class Manifest {
 
   withoutHistory(): Manifest {
     return new Manifest({ ...this, history: [] });
+  }
+
+  /** The manifest that lists `parts`, if those are the first base and perhaps its increment. */
+  static ofFirstParts(appendfilename: string, parts: readonly string[]): Manifest | null {
+    const candidates = (['rdb', 'aof'] as const).map((format) => {
+      const base = Manifest.empty.withBase(appendfilename, format);
+      return parts.length > 1 ? base.withIncrement(appendfilename) : base;
+    });
+    const listsAll = ({ files }: Manifest) =>
+      files.length === parts.length && files.every(({ name }) => parts.includes(name));
+    return candidates.find(listsAll) ?? null;
   }
 
   /** The manifest for a legacy single-file AOF, which becomes the base and keeps its name. */

@@ -13,7 +13,12 @@ import type { NativeServer } from '../native/addon.js';
 import { closeUnused } from '../native/descriptors.js';
 import { AofFatal, AofFiles } from './aof-files.js';
 import { Manifest } from './aof-manifest.js';
+import { findAof, type Place, placeOf } from './choice/facts.js';
+import { NO_AOF } from './choice/record.js';
+import type { DataDirectory } from './data-directory.js';
 import { createLike } from './file-access.js';
+import { sizeOf } from './file-contents.js';
+import { type AofPaths, markOfAof } from './file-marks.js';
 import type { AofMode } from './rewrite-schedule.js';
 import { holdTemporaryFile } from './temporary-files.js';
 
@@ -21,13 +26,6 @@ export type BaseFormat = 'rdb' | 'aof';
 
 /** `new`: this server has just locked the directory. `busy`: another server holds the lock. */
 export type Claim = 'held' | 'new' | 'busy' | 'failed';
-
-export interface AofPaths {
-  readonly base: Buffer | null;
-  /** The base's sequence number. */
-  readonly sequence: number;
-  readonly increments: readonly Buffer[];
-}
 
 export interface BaseWatcher {
   /** A manifest with these files is about to replace one with another base. */
@@ -58,6 +56,7 @@ export class AofStore {
   readonly #config: Config;
   readonly #log: Log;
   readonly #native: NativeServer;
+  readonly #directory: DataDirectory;
   readonly #name: string;
   /**
    * The value of `dir` at the last claim(). The AOF stays in that directory until the next claim(), because
@@ -74,7 +73,8 @@ export class AofStore {
   /** The size of all files except the current increment. */
   #closedSize = 0;
 
-  constructor(config: Config, log: Log, native: NativeServer) {
+  constructor(config: Config, log: Log, native: NativeServer, directory: DataDirectory) {
+    this.#directory = directory;
     this.#config = config;
     this.#log = log;
     this.#native = native;
@@ -114,17 +114,30 @@ export class AofStore {
     const { files } = this;
     const newest = this.#manifest.files.at(-1);
     const model = newest === undefined ? this.#config.str('dbfilename') : files.inside(newest.name);
-    createLike(files.absolute(path), files.absolute(model), true);
+    createLike(files.absolute(path), files.absolute(model));
   }
 
   #openNewIncrement(name: string): number | null {
-    this.create(this.files.inside(name));
-    return this.files.openIncrement(name, true);
+    const { files } = this;
+    // A leftover of that name may have a link in `unloaded`, and must not be truncated.
+    if (sizeOf(files.absolute(files.inside(name)).toString('latin1'))) files.remove(files.inside(name));
+    this.create(files.inside(name));
+    return files.openIncrement(name, true);
   }
 
   #pathsOf({ base, increments }: Manifest): AofPaths {
     const pathOf = ({ name }: { name: string }) => this.files.absolute(this.files.inside(name));
     return { base: base && pathOf(base), sequence: base?.seq ?? 0, increments: increments.map(pathOf) };
+  }
+
+  get #place(): Place {
+    const place = placeOf(this.#config);
+    return { ...place, dir: this.#root ?? place.dir };
+  }
+
+  /** Whether this server has locked the AOF in `dir`. */
+  holds(dir: string): boolean {
+    return this.#root === dir;
   }
 
   /** `dir` has changed since the last claim. */
@@ -178,7 +191,11 @@ export class AofStore {
 
   /** @throws AofFatal */
   readManifest(): void {
-    this.#manifest = this.files.readManifest();
+    this.adoptManifest(this.files.readManifest());
+  }
+
+  adoptManifest(manifest: Manifest): void {
+    this.#manifest = manifest;
     this.#manifestRoot = this.#root ?? this.#config.directory.path;
     this.#manifestSynced = false;
   }
@@ -190,10 +207,17 @@ export class AofStore {
   refreshManifest(): void {
     // In a new directory, start from an empty manifest, so that the first base has the name that
     // recoverManifest() expects.
-    if (this.#manifestRoot !== this.#root) this.#manifest = Manifest.empty;
+    const isSameDirectory = this.#manifestRoot === this.#root;
+    if (!isSameDirectory) this.#manifest = Manifest.empty;
     this.#manifestRoot = this.#root;
     try {
       const found = this.files.readManifest();
+      // The files that were loaded with the AOF off need their manifest before others join them.
+      if (found.isEmpty && isSameDirectory && this.#directory.newest === 'aof') {
+        this.#manifest = found;
+        this.upgrade();
+        this.recoverManifest();
+      }
       if (found.isEmpty || found.format() === this.#manifest.format()) return;
       this.#manifest = found;
       this.#manifestSynced = false;
@@ -206,10 +230,7 @@ export class AofStore {
   upgrade(): void {
     const { files } = this;
     const name = this.#name;
-    if (!files.singleFileExists) return;
-    const { base, increments, isEmpty } = this.#manifest;
-    const interrupted = base !== null && increments.length === 0 && base.name === name && !files.exists(name);
-    if (!isEmpty && !interrupted) return;
+    if (findAof(this.#place)?.paths[0] !== files.absolute(name).toString('latin1')) return;
     if (!this.#commit(Manifest.upgraded(name))) throw new AofFatal();
     const directory = this.#config.str('appenddirname');
     const error = files.rename(name, files.inside(name));
@@ -235,11 +256,9 @@ export class AofStore {
     const parts = files.parts();
     const found = parts.find(holdsData);
     if (found === undefined) return;
-    for (const format of ['rdb', 'aof'] as const) {
-      const base = Manifest.empty.withBase(this.#name, format);
-      const first = parts.length > 1 ? base.withIncrement(this.#name) : base;
+    const first = Manifest.ofFirstParts(this.#name, parts);
+    if (first !== null) {
       const names = first.files.map(({ name }) => name);
-      if (names.length !== parts.length || !names.every((name) => parts.includes(name))) continue;
       this.#log.warning(`The AOF has no manifest. Creating one for ${names.join(' and ')}.`);
       if (names.every((name) => files.sync(name)) && this.#commit(first)) return;
       throw new AofFatal();
@@ -251,33 +270,12 @@ export class AofStore {
     throw new AofFatal();
   }
 
-  /**
-   * Continues the loaded AOF, or creates one whose base `writeBase` writes.
-   * @throws AofFatal
-   */
-  async openAtStart(format: BaseFormat, writeBase: (path: string) => Promise<boolean>): Promise<void> {
+  /** Continues the loaded AOF. @throws AofFatal */
+  continueAtStart(): void {
     const { files } = this;
     let manifest = this.#manifest;
     // The previous process may have ended before it synced the files that were just loaded.
     if (!manifest.files.every(({ name }) => files.sync(name))) throw new AofFatal();
-    if (manifest.isEmpty) {
-      manifest = manifest.withBase(this.#name, format);
-      const { name } = manifest.base!;
-      const temporary = `temp-rewriteaof-${this.tempTag}.aof`;
-      this.create(temporary);
-      const release = holdTemporaryFile(files.absolute(temporary));
-      const written = await writeBase(temporary);
-      const error = written ? files.rename(temporary, files.inside(name)) : null;
-      release();
-      if (error !== null)
-        this.#log.warning(`Error moving temp append only file on the final destination: ${error}`);
-      if (!written || error !== null) {
-        files.remove(temporary);
-        throw new AofFatal();
-      }
-      this.baseSize = files.size(name) ?? 0;
-      this.#log.notice(`Creating AOF base file ${name} on server start`);
-    }
     const continued = manifest.increments.length > 0;
     if (!continued) manifest = manifest.withIncrement(this.#name);
     const { name } = manifest.increments.at(-1)!;
@@ -288,6 +286,7 @@ export class AofStore {
       closeUnused(fd);
       throw new AofFatal();
     }
+    this.#directory.recordOpenAof(this.#place);
     this.#manifestSynced = true;
     this.#native.aof.open(fd, size);
     this.#native.aof.markLoadable();
@@ -295,6 +294,46 @@ export class AofStore {
       .slice(0, -1)
       .reduce((sum, file) => sum + (files.size(file.name) ?? 0), 0);
     this.#log.notice(`${continued ? 'Opening' : 'Creating'} AOF incr file ${name} on server start`);
+  }
+
+  /** Begins an AOF, in place of any other, with a base that `writeBase` writes. @throws AofFatal */
+  async createAtStart(format: BaseFormat, writeBase: (path: string) => Promise<boolean>): Promise<void> {
+    const { files } = this;
+    const temporary = `temp-rewriteaof-${this.tempTag}.aof`;
+    this.create(temporary);
+    const release = holdTemporaryFile(files.absolute(temporary));
+    const fd = (await writeBase(temporary))
+      ? this.#beginWith(format, (name) => this.#moveIn('base', temporary, name))
+      : null;
+    files.remove(temporary);
+    release();
+    if (fd === null) throw new AofFatal();
+    this.#native.aof.open(fd, 0);
+    this.#native.aof.markLoadable();
+    const [base, increment] = this.#manifest.files;
+    this.#log.notice(`Creating AOF base file ${base!.name} on server start`);
+    this.#log.notice(`Creating AOF incr file ${increment!.name} on server start`);
+  }
+
+  /** Replaces all files by the base that `provide` puts in place, and an empty increment. Returns its descriptor. */
+  #beginWith(format: BaseFormat, provide: (name: string) => boolean): number | null {
+    const { files } = this;
+    const manifest = this.#manifest
+      .withBase(this.#name, format)
+      .withRewritten(false)
+      .withIncrement(this.#name);
+    const [base, increment] = manifest.files.map(({ name }) => name) as [string, string];
+    let fd: number | null = null;
+    const isInstalled = this.#directory.installBase(this.#place, null, () => {
+      fd = provide(base) ? this.#openNewIncrement(increment) : null;
+      if (fd !== null && this.#commit(manifest)) return true;
+      if (fd !== null) closeUnused(fd);
+      if (this.#manifest !== manifest) for (const name of [base, increment]) files.remove(files.inside(name));
+      return false;
+    });
+    if (!isInstalled) return null;
+    this.#closedSize = this.baseSize = files.size(base) ?? 0;
+    return fd;
   }
 
   /**
@@ -327,8 +366,11 @@ export class AofStore {
     return true;
   }
 
-  /** Replaces the base and all increments except the current one with the synced file `temporary`. */
-  installBase(temporary: string, format: BaseFormat, mode: AofMode): boolean {
+  /**
+   * Replaces the base and all increments except the current one with the synced file `temporary`.
+   * @param isOvertaken A snapshot has been saved since the base began.
+   */
+  installBase(temporary: string, format: BaseFormat, mode: AofMode, isOvertaken: boolean): boolean {
     check(this.#root !== null, 'the AOF is locked until its rewrite ends');
     const { files } = this;
     let manifest = this.#manifest.withBase(this.#name, format);
@@ -340,11 +382,17 @@ export class AofStore {
       moves.push({ kind: 'incr', from, name: manifest.increments.at(-1)!.name });
     }
     manifest = manifest.withRewritten(mode !== 'off');
-    const moved = moves.every(({ kind, from, name }) => this.#moveIn(kind, from, name));
-    if (!moved || !this.#commit(manifest)) {
+    // Only the increment has the later writes of that snapshot.
+    if (isOvertaken && mode !== 'off' && !this.#native.aof.sync()) return false;
+    const paths = { base: files.absolute(temporary), sequence: manifest.baseSeq, increments: [] };
+    const overtaken = isOvertaken && mode === 'off' ? (markOfAof(paths) ?? NO_AOF) : null;
+    const isInstalled = this.#directory.installBase(this.#place, overtaken, () => {
+      const moved = moves.every(({ kind, from, name }) => this.#moveIn(kind, from, name));
+      if (moved && this.#commit(manifest)) return true;
       if (this.#manifest !== manifest) for (const { name } of moves) files.remove(files.inside(name));
       return false;
-    }
+    });
+    if (!isInstalled) return false;
     if (mode === 'off') return true;
     this.#native.aof.markLoadable();
     this.#closedSize = files.size(base) ?? 0;
@@ -355,28 +403,18 @@ export class AofStore {
   /** Makes the synced file `rdb` in `dir` the base, and starts an increment after it. */
   adoptRdb(rdb: string): boolean {
     const { files } = this;
-    const manifest = this.#manifest
-      .withBase(this.#name, 'rdb')
-      .withRewritten(false)
-      .withIncrement(this.#name);
-    const { name } = manifest.base!;
-    const error = files.rename(rdb, files.inside(name));
-    if (error !== null) {
-      this.#log.warning(`Error trying to rename the RDB file ${rdb} into ${files.inside(name)}: ${error}`);
-      return false;
-    }
-    const fd = this.#openNewIncrement(manifest.increments.at(-1)!.name);
-    if (fd === null || !this.#commit(manifest)) {
-      if (fd !== null) closeUnused(fd);
-      const undoError = this.#manifest === manifest ? null : files.rename(files.inside(name), rdb);
-      if (undoError !== null)
-        this.#log.warning(`Error trying to rename ${files.inside(name)} back into ${rdb}: ${undoError}`);
-      return false;
-    }
+    // The file keeps its old name until the manifest lists the new one.
+    const fd = this.#beginWith('rdb', (name) => {
+      const error = files.link(rdb, files.inside(name));
+      if (error !== null)
+        this.#log.warning(`Can't link the RDB file ${rdb} to ${files.inside(name)}: ${error}`);
+      return error === null;
+    });
+    if (fd === null) return false;
+    files.remove(rdb);
     this.#native.aof.startIncrement(fd);
     this.#native.aof.markLoadable();
-    this.#closedSize = this.baseSize = files.size(name) ?? 0;
-    this.#log.notice(`Reused RDB file from primary sync as AOF base file: ${name}`);
+    this.#log.notice(`Reused RDB file from primary sync as AOF base file: ${this.#manifest.base!.name}`);
     return true;
   }
 

@@ -11,23 +11,24 @@ import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import { sleep } from '../base/timers.js';
 import type { Config } from '../config/config.js';
-import { joinPath } from '../config/directory.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { NativeServer } from '../native/addon.js';
-import { AofFatal, AofInaccessible } from './aof-files.js';
+import { AofAtSave } from './aof-at-save.js';
+import { AofFatal } from './aof-files.js';
 import {
   type AofLoadDependencies,
   type AofLoadResult,
   type AofSections,
   loadAof,
-  loadAofLike,
   loadAofNow,
   type RdbPart,
-  type RivalSnapshot,
 } from './aof-load.js';
-import { type AofObserver, type AofPaths, AofStore, type BaseFormat, type BaseWatcher } from './aof-store.js';
+import { type AofObserver, AofStore, type BaseFormat, type BaseWatcher } from './aof-store.js';
+import { aofDirectory, type FoundAof, placeOf } from './choice/facts.js';
+import type { DataDirectory } from './data-directory.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status } from './effects.js';
-import { hasData, sizeOf } from './file-contents.js';
+import { isWritable } from './file-contents.js';
+import type { AofPaths } from './file-marks.js';
 import {
   INITIAL,
   type RewriteEffect,
@@ -46,6 +47,7 @@ export interface AofDependencies {
   readonly config: Config;
   readonly log: Log;
   readonly native: NativeServer;
+  readonly directory: DataDirectory;
   /** A snapshot is being saved, so a rewrite has to wait. */
   readonly saving: () => boolean;
   /** The data set is partly loaded, or a script is partly executed. */
@@ -54,7 +56,8 @@ export interface AofDependencies {
   readonly rewrite: (path: string, format: BaseFormat) => SnapshotJob | null;
   /** The same, blocking the event loop. */
   readonly rewriteNow: (path: string, format: BaseFormat) => boolean;
-  readonly loadRdb: (path: Buffer, now: boolean) => RdbPart | Promise<RdbPart>;
+  /** `mayFail`: a damaged file does not end the server. */
+  readonly loadRdb: (path: Buffer, now: boolean, mayFail: boolean) => RdbPart | Promise<RdbPart>;
   /** Called after the keys were deleted for a reload. Deletes the other state that the files restore. */
   readonly emptied: () => void;
   readonly slots: SlotsInFiles;
@@ -82,7 +85,7 @@ export interface AofStats {
 }
 
 export class AppendOnlyFile {
-  /** start() has loaded files. */
+  /** load() has loaded files. */
   foundAtStart = false;
   /** They ended within a command or transaction. */
   wasTornAtStart = false;
@@ -94,6 +97,9 @@ export class AppendOnlyFile {
   #firstBase: SnapshotJob | null = null;
   #format: BaseFormat = 'rdb';
   #rewriteBegan = 0;
+  /** DataDirectory.snapshots when the rewrite began. */
+  #snapshotsBefore = 0;
+  #lastSave: AofAtSave | null = null;
   #lastRewriteSeconds = -1;
   #rewrites = 0;
   /** A full sync is replacing the data. The AOF stays off until restartAfterSync(), whatever `appendonly` says. */
@@ -103,8 +109,16 @@ export class AppendOnlyFile {
   constructor(deps: AofDependencies) {
     const { config, log, native } = deps;
     this.#deps = deps;
-    this.#store = new AofStore(config, log, native);
+    this.#store = new AofStore(config, log, native, deps.directory);
     config.onApply('appendonly', () => this.#applyAppendonly());
+    let dbfilename = config.str('dbfilename');
+    config.onChange(() => {
+      if (config.str('dbfilename') === dbfilename) return;
+      const place = placeOf(config);
+      deps.directory.leave({ ...place, dbfilename });
+      dbfilename = place.dbfilename;
+      if (this.hasBase && this.stats.writeOk && this.holds(place.dir)) deps.directory.recordOpenAof(place);
+    });
     config.onApply('aof-disable-auto-gc', () => {
       if (this.#store.manifest.history.length > 0 && this.#claim()) this.#store.deleteHistory();
       this.#releaseIfUnused();
@@ -165,6 +179,26 @@ export class AppendOnlyFile {
     return this.#store.paths;
   }
 
+  /** The next start would load these files, and not the snapshot. */
+  get isNewest(): boolean {
+    return this.#deps.directory.newest === 'aof';
+  }
+
+  /** Whether this server has locked the AOF in `dir`. */
+  holds(dir: string): boolean {
+    return this.#store.holds(dir);
+  }
+
+  /** Called when a save to `dbfilename` begins. */
+  beginSave(): AofAtSave {
+    const { config, native } = this.#deps;
+    this.#lastSave = new AofAtSave(
+      placeOf(config),
+      this.hasBase && !this.#store.displaced ? native.aof : null,
+    );
+    return this.#lastSave;
+  }
+
   observe(observer: AofObserver | null): void {
     this.#store.observer = observer;
   }
@@ -179,66 +213,105 @@ export class AppendOnlyFile {
 
   // ------------------------------------------------------------------ loading
 
-  /**
-   * With `appendonly yes`, locks and loads the files and opens the last one for writing. If there are none, `loadRdb` loads
-   * the RDB file, whose data become the first base. That base appears by a rename, so after a crash the next start finds either
-   * all of it or no AOF. With `sections`, the AOF stays off after the load.
-   * @throws ServerError, after logging why.
-   */
-  async start(
-    loadRdb: () => Promise<void>,
-    rival: RivalSnapshot | null,
-    sections?: AofSections,
-  ): Promise<void> {
-    const { config, log } = this.#deps;
-    const store = this.#store;
-    const enabled = config.bool('appendonly');
-    const claim = enabled ? store.claim() : null;
+  /** With `appendonly yes`, locks the files. @throws ServerError, after logging why. */
+  claimAtStart(): void {
+    if (!this.#deps.config.bool('appendonly')) return;
+    const claim = this.#store.claim();
     if (claim === 'busy')
       throw new ServerError('ERR_KVASIR_LOAD', 'The append-only file is in use by another server.');
-    if (claim === 'failed') throw new AofFatal();
-    try {
-      store.readManifest();
-    } catch (error) {
-      if (enabled || !(error instanceof AofInaccessible)) throw error;
-    }
-    if (!enabled) return;
+    if (this.#isOptional && (claim === 'failed' || !isWritable(aofDirectory(placeOf(this.#deps.config)))))
+      this.#goWithout();
+    else if (claim === 'failed') throw new AofFatal();
+  }
+
+  /**
+   * Loads the files at start-up. Without `appendonly`, it changes none of them. If that is given as `no` and they
+   * are damaged, it returns false and leaves the server empty.
+   * @throws ServerError, after logging why.
+   */
+  async load(found: FoundAof, sections?: AofSections): Promise<boolean> {
+    const { config, directory, log } = this.#deps;
+    const isReadOnly = !config.bool('appendonly');
+    const mayFail = directory.use.setting === 'no';
+    const deps = { ...this.#loadDependencies(true, mayFail), isReadOnly, sections };
     const began = performance.now();
+    const loaded = await (isReadOnly ? this.#loadUnlocked(found, deps) : this.#loadOwn(deps));
+    // If the server closed during the load, the lock is released and another server may own the files.
+    if (this.#closed) return false;
+    if (loaded?.outcome === 'missing') return false;
+    if (loaded === null || loaded.outcome === 'failed') {
+      if (!mayFail) throw new AofFatal();
+      deps.clear();
+      directory.passOver('aof');
+      return false;
+    }
+    this.#store.baseSize = loaded.baseSize;
+    this.foundAtStart = true;
+    this.wasTornAtStart = loaded.outcome === 'truncated';
+    log.notice(`DB loaded from append only file: ${((performance.now() - began) / 1000).toFixed(3)} seconds`);
+    return true;
+  }
+
+  #loadOwn(deps: AofLoadDependencies): Promise<AofLoadResult> {
+    const store = this.#store;
+    store.readManifest();
     store.upgrade();
     store.recoverManifest();
-    // Truncating a torn file would make the AOF newer than its rival.
-    const deps = { ...this.#loadDependencies(rival === null), sections };
-    const loaded = await (rival === null
-      ? loadAof(store.manifest, deps)
-      : loadAofLike(rival, store.manifest, deps, () => this.#closed));
-    // If the server closed during the load, the lock is released and another server may own the files.
-    if (this.#closed) return;
-    if (loaded.outcome === 'failed') throw new AofFatal();
-    store.baseSize = loaded.baseSize;
-    this.foundAtStart = loaded.outcome !== 'missing';
-    this.wasTornAtStart = loaded.outcome === 'truncated';
-    const rdb = joinPath(config.directory.path, config.str('dbfilename'));
-    if (this.foundAtStart) {
-      const seconds = ((performance.now() - began) / 1000).toFixed(3);
-      log.notice(`DB loaded from append only file: ${seconds} seconds`);
-      if (!this.#deps.native.cluster.hasKeys() && hasData(rdb))
-        log.warning(
-          `The append-only file has no keys, so the data in ${rdb} is not loaded, and the next save replaces it. To use it, run SHUTDOWN NOSAVE and remove the append-only files.`,
-        );
-    } else if (sizeOf(rdb)) {
-      await loadRdb();
-      if (this.#closed) return;
+    return loadAof(store.manifest, deps);
+  }
+
+  async #loadUnlocked(
+    { manifest, paths }: FoundAof,
+    deps: AofLoadDependencies,
+  ): Promise<AofLoadResult | null> {
+    if (manifest === null) {
+      deps.log.warning(
+        `The AOF has no usable manifest. Examine it with kvasir check-aof, or set appendonly.`,
+      );
+      return null;
     }
-    if (sections !== undefined) return;
+    this.#store.adoptManifest(manifest);
+    using _ = this.#store.files.pin(manifest, paths);
+    return await loadAof(manifest, deps);
+  }
+
+  /**
+   * With `appendonly yes`, continues the loaded AOF, or begins one whose base has the loaded snapshot's data.
+   * @throws ServerError, after logging why.
+   */
+  async open(): Promise<void> {
+    if (!this.#deps.config.bool('appendonly')) return;
+    const store = this.#store;
     const format = this.#baseFormat();
     try {
-      await store.openAtStart(format, (path) => this.#writeFirstBase(path, format));
+      if (this.foundAtStart) store.continueAtStart();
+      else {
+        store.refreshManifest();
+        await store.createAtStart(format, (path) => this.#writeFirstBase(path, format));
+      }
     } catch (error) {
-      if (!this.#closed) throw error;
-      return;
+      if (this.#closed) return;
+      if (!this.#isOptional || !(error instanceof AofFatal)) throw error;
+      return this.#goWithout();
     }
     this.#step({ type: 'base-adopted' });
     store.deleteHistory();
+  }
+
+  /** The server goes on without an AOF if it cannot create one. */
+  get #isOptional(): boolean {
+    return this.#deps.directory.use.setting === 'default';
+  }
+
+  #goWithout(): void {
+    const { config, log } = this.#deps;
+    log.warning(
+      'WARNING: The AOF cannot be written, so the server runs without one, and a crash loses the writes since the last ' +
+        'save. Make dir writable, or set appendonly no.',
+    );
+    config.assign('appendonly', 'no');
+    config.presets.delete('appendonly');
+    this.#store.release();
   }
 
   /** Clients get -LOADING meanwhile, because no file could take their writes yet. */
@@ -312,13 +385,14 @@ export class AppendOnlyFile {
     return true;
   }
 
-  #loadDependencies(mayTruncate: boolean): AofLoadDependencies {
+  #loadDependencies(mayTruncate: boolean, mayFail = false): AofLoadDependencies {
     const { config, emptied, log, native, loadRdb, slots } = this.#deps;
     return {
       files: this.#store.files,
       log,
       native,
-      loadRdb,
+      loadRdb: (path, now) => loadRdb(path, now, mayFail),
+      isReadOnly: false,
       appendfilename: config.str('appendfilename'),
       loadTruncated: () => mayTruncate && config.bool('aof-load-truncated'),
       jsonDialect: config.choice('aof-json-dialect'),
@@ -364,7 +438,7 @@ export class AppendOnlyFile {
     this.#store.refreshManifest();
     if (this.#state.mode === 'on') {
       this.#deps.log.notice('The AOF directory has changed. A rewrite creates the AOF there.');
-      this.#step({ type: 'directory-changed' });
+      this.#step({ type: 'files-outdated' });
     }
     return true;
   }
@@ -379,6 +453,16 @@ export class AppendOnlyFile {
     this.#suspended = true;
     this.#step({ type: 'disable' });
     this.#releaseIfUnused();
+  }
+
+  /**
+   * DEBUG has changed the data without logging that. An AOF that was not asked for is written anew, because it must not hide
+   * the snapshots that have the change.
+   */
+  changedWithoutLog(): void {
+    if (this.#state.mode === 'off' || this.#deps.directory.use.setting === 'yes') return;
+    this.#step({ type: 'disable' });
+    this.#step({ type: 'files-outdated' });
   }
 
   /** The full sync has ended. rdb: the name of a file in `dir` that holds exactly the present data. */
@@ -465,7 +549,9 @@ export class AppendOnlyFile {
       case 'stop-writing':
         // If the flush fails, keep the writer open. Under `appendfsync always` its error then makes the
         // server exit before it replies.
-        if (this.#deps.native.aof.flush()) this.#store.stopWriting();
+        if (!this.#deps.native.aof.flush()) break;
+        this.#lastSave?.syncNow();
+        this.#store.stopWriting();
         break;
       case 'drop-increment':
         this.#store.dropTemporaryIncrement();
@@ -487,6 +573,7 @@ export class AppendOnlyFile {
     this.#store.create(this.#temporaryBase);
     this.#releaseTemporaryBase = holdTemporaryFile(this.#store.files.absolute(this.#temporaryBase));
     this.#rewrites++;
+    this.#snapshotsBefore = this.#deps.directory.snapshots;
     this.#rewriteBegan = monotonicSeconds();
     this.#format = this.#baseFormat();
     return true;
@@ -530,7 +617,9 @@ export class AppendOnlyFile {
   /** Installs the new base if it was written. Returns whether the rewrite has succeeded. */
   #finishRewrite(written: boolean): boolean {
     check(this.#state.rewriting, 'a cancelled rewrite installs no base');
-    const ok = written && this.#store.installBase(this.#temporaryBase, this.#format, this.#state.mode);
+    const isOvertaken = this.#deps.directory.snapshots !== this.#snapshotsBefore;
+    const ok =
+      written && this.#store.installBase(this.#temporaryBase, this.#format, this.#state.mode, isOvertaken);
     this.#cleanUpRewrite();
     this.#step({ type: ok ? 'rewritten' : 'failed' });
     if (ok) this.#store.deleteHistory();
@@ -560,10 +649,12 @@ export class AppendOnlyFile {
 
   /** A shutdown step: makes the AOF complete and durable, by a rewrite if necessary. Returns why it is not, or null. */
   finalSync(flags: ShutdownFlags): string | null {
-    const { log, native } = this.#deps;
+    const { config, directory, log, native } = this.#deps;
     const firstRewriteRuns = this.#state.mode === 'waiting' && this.#state.rewriting;
     if (firstRewriteRuns) {
-      if (!flags.has('force')) return 'Writing initial AOF';
+      // A server that has not asked for an AOF stops as one without would. Its final snapshot retires the old AOF.
+      const isSaved = directory.use.setting === 'default' && config.value('save').length > 0;
+      if (!flags.has('force') && !isSaved) return 'Writing initial AOF';
       log.warning('Writing initial AOF. Exit anyway.');
     }
     if (this.#running !== null) {

@@ -1,5 +1,5 @@
 /** Tells whether a data file or directory holds anything, without loading it. */
-import { readdirSync, statSync } from 'node:fs';
+import { accessSync, constants, readdirSync, statSync } from 'node:fs';
 import { toPath } from '../base/bytes.js';
 import { openAddon } from '../native/addon.js';
 
@@ -28,5 +28,15 @@ export function namesIn(directory: string): string[] {
     return readdirSync(toPath(directory), 'latin1');
   } catch {
     return [];
+  }
+}
+
+/** Whether this process may create files in the directory. */
+export function isWritable(directory: string): boolean {
+  try {
+    accessSync(toPath(directory), constants.W_OK | constants.X_OK);
+    return true;
+  } catch {
+    return false;
   }
 }

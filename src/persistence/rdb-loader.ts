@@ -44,6 +44,8 @@ export class RdbLoader {
   #resolveLoad: ((result: RdbLoaded) => void) | null = null;
   #kind: LoadKind = 'all';
   #fromPrimary = false;
+  /** A damaged file does not end the server. */
+  #mayFail = false;
 
   constructor(deps: RdbLoaderDependencies, file: () => RdbFile) {
     this.#deps = deps;
@@ -61,11 +63,11 @@ export class RdbLoader {
   }
 
   /** Loads an AOF's base or RDB preamble. Returns the offset of its end, or null on failure. */
-  loadBase(path: Buffer, now: boolean): number | null | Promise<number | null> {
+  loadBase(path: Buffer, now: boolean, mayFail: boolean): number | null | Promise<number | null> {
     const file = { name: path.toString('latin1'), path: path.toString('latin1') };
     const end = (result: RdbLoaded) => (result === 'ok' ? this.#deps.native.rdb.loading().loadedBytes : null);
     if (now) return end(this.#loadNow(file, { aofBase: true }));
-    return Promise.resolve(this.#load(file, { aofBase: true })).then(end);
+    return Promise.resolve(this.#load(file, { aofBase: true }, mayFail)).then(end);
   }
 
   /**
@@ -158,8 +160,8 @@ export class RdbLoader {
     return false;
   }
 
-  #load(file: RdbFile, options: Partial<LoadOptions>): RdbLoaded | Promise<RdbLoaded> {
-    const result = this.#begin(file, { ...options, now: false });
+  #load(file: RdbFile, options: Partial<LoadOptions>, mayFail = false): RdbLoaded | Promise<RdbLoaded> {
+    const result = this.#begin(file, { ...options, now: false }, mayFail);
     if (result !== '') return result === 'missing' ? result : this.#finishLoad(result);
     return new Promise((resolve) => {
       this.#resolveLoad = resolve;
@@ -172,10 +174,11 @@ export class RdbLoader {
     return result === '' ? 'failed' : this.#finishLoad(result);
   }
 
-  #begin(file: RdbFile, options: Partial<LoadOptions>): RdbLoaded | '' {
+  #begin(file: RdbFile, options: Partial<LoadOptions>, mayFail = false): RdbLoaded | '' {
     const { config, native, slots } = this.#deps;
     this.#kind = options.aofBase ? 'base' : 'all';
     this.#fromPrimary = options.fromPrimary ?? false;
+    this.#mayFail = mayFail;
     if (this.#kind === 'all') slots.loadBegins();
     const answer = native.rdb.load(file.path, {
       empty: false,
@@ -195,7 +198,7 @@ export class RdbLoader {
 
   #stopIfFatal(result: RdbLoaded): RdbLoaded {
     // A failed load during a full sync is not fatal, because the sync is retried.
-    if (this.#fromPrimary) return result;
+    if (this.#fromPrimary || this.#mayFail) return result;
     if (result === 'unsupported') this.#deps.unsupported(this.#deps.native.rdb.loading().refusal);
     if (result === 'unreadable') this.#warn('Terminating server after rdb file reading failure.');
     if (result === 'unreadable' || result === 'exit') this.#deps.fatal();

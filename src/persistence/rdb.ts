@@ -2,19 +2,18 @@
  * Saves the RDB file, in the foreground or background, and writes the bases of AOFs. The core encodes the bytes
  * (native/core/persist).
  *
- * A file is replaced atomically: it is written under a temporary name, synced and renamed, and the directory is
- * synced.
+ * A file is written under a temporary name and synced. data-directory.ts then installs it.
  */
 
 import { toPath } from '../base/bytes.js';
 import { check } from '../base/check.js';
-import { strerror } from '../base/errno.js';
-import { syncDirectory } from '../base/sync-directory.js';
+import { type Cancel, runInBackground, runNow } from '../base/file-steps.js';
 import { parseCpuList } from '../config/cpu-list.js';
 import { joinPath, tempTagFor } from '../config/directory.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { SavePoint } from '../config/special.js';
 import type { ReplicationFields, SaveFailure, SaveFileOptions, SignalLine } from '../native/rdb.js';
+import type { AofAtSave } from './aof-at-save.js';
 import {
   hasSaveError,
   NO_SAVE,
@@ -23,17 +22,22 @@ import {
   type SaveTarget,
   saveStep,
 } from './background-save.js';
+import { type Place, placeOf } from './choice/facts.js';
+import type { DataDirectory } from './data-directory.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status, unixTime } from './effects.js';
 import { createLike } from './file-access.js';
 import { RdbLoader, type RdbLoaderDependencies } from './rdb-loader.js';
-import { removeFile, replaceFile } from './replace-file.js';
+import { removeFile } from './replace-file.js';
 import {
   type CancelReason,
+  type Install,
   isGivenUp,
   type SnapshotJob,
   type SnapshotJobs,
   unknownOutcome,
 } from './snapshot-jobs.js';
+import { SnapshotLock } from './snapshot-lock.js';
+import { holdTemporaryFile } from './temporary-files.js';
 
 export interface SaveOptions {
   /** The file will be read again soon: it may stay in the page cache. */
@@ -50,8 +54,9 @@ export interface RdbDependencies extends RdbLoaderDependencies {
   history: () => ReplicationFields | null;
   /** The append-only file is being rewritten, which a background save has to wait for. */
   rewriting: () => boolean;
-  /** Syncs the AOF for a save that begins, and returns SaveFileOptions.aofState. */
-  aofState: (isForeground: boolean) => string;
+  directory: DataDirectory;
+  /** Tells the AOF of a save that begins. */
+  beginSave: () => AofAtSave;
 }
 
 /** Statistics for INFO persistence. Times are in seconds, or -1. */
@@ -73,12 +78,13 @@ export interface SaveStats {
 
 /** The names of one save. They are fixed at its start, because CONFIG SET can change `dir` and `dbfilename`. */
 interface SaveFiles {
-  readonly directory: string;
-  readonly name: string;
+  readonly place: Place;
   readonly path: string;
   readonly temporaryName: string;
   readonly temporaryPath: string;
 }
+
+const LOCKED: SaveFailure = { operation: 'lock', error: 'another server has locked it' };
 
 /** LASTSAVE reports the wall clock; save points count on the monotonic one. */
 const saveTime = (): { unix: number; monotonic: number } => ({
@@ -88,6 +94,7 @@ const saveTime = (): { unix: number; monotonic: number } => ({
 
 export class Rdb {
   readonly loader: RdbLoader;
+  readonly lock: SnapshotLock;
   #lastSave = saveTime();
   #saves = 0;
   /** A full sync has replaced the data since the last save. */
@@ -100,6 +107,7 @@ export class Rdb {
 
   constructor(deps: RdbDependencies) {
     this.#deps = deps;
+    this.lock = new SnapshotLock(deps.config, deps.native);
     this.loader = new RdbLoader(deps, () => this.#file);
     for (const name of ['save', 'stop-writes-on-bgsave-error'] as const) {
       deps.config.onApply(name, () => {
@@ -119,7 +127,7 @@ export class Rdb {
     return !this.#replaced && this.#unsaved === 0;
   }
 
-  /** The file that the next start would load. */
+  /** Of `dbfilename`. */
   get path(): Buffer {
     return toPath(this.#file.path);
   }
@@ -135,24 +143,22 @@ export class Rdb {
 
   /** Writes `dbfilename`, blocking the server. Returns false after logging a failure. */
   save(options: SaveOptions = {}): boolean {
-    const { native } = this.#deps;
+    const { directory, native } = this.#deps;
     // A background save uses the same temporary file, and the older snapshot must not replace the newer one.
     this.#cancelFileSave('replaced', 'Background saving cancelled: a foreground save replaces it');
     const files = this.#saveFiles();
     const { keepCache = false, unlogged = false, interrupt } = options;
-    const fileOptions = {
-      ...this.#fileOptions({ keepCache, unlogged }),
-      installAs: files.path,
-      aofState: this.#deps.aofState(true),
-      interrupt,
-    };
-    const keepMode = this.#createTemporary(files);
-    const failure = native.rdb.saveNow(files.temporaryPath, fileOptions);
-    if (failure !== undefined) {
-      this.#discardFailed(failure, files);
+    const aof = this.#deps.beginSave();
+    const fileOptions = { ...this.#fileOptions({ keepCache, unlogged }), header: aof.header, interrupt };
+    const endTemporary = this.#createTemporary(files);
+    const failure =
+      (this.lock.isHeldByAnother ? LOCKED : native.rdb.saveNow(files.temporaryPath, fileOptions)) ??
+      runNow(directory.installSnapshot(files.place, files.temporaryPath, aof.syncNow()));
+    endTemporary(failure === null);
+    if (failure !== null) {
+      this.#logFailure(failure, files);
       return false;
     }
-    keepMode();
     this.#deps.log.notice('DB saved on disk');
     native.rdb.markSaved(Number.MAX_SAFE_INTEGER);
     this.#replaced = false;
@@ -296,19 +302,19 @@ export class Rdb {
   /** Renames a completely received file to `dbfilename`. Returns null, or the message for the log. */
   installReceived(temporaryPath: Buffer): string | null {
     this.cancelForFullSync();
-    const name = this.#deps.config.str('dbfilename');
-    let step = `rename the temp DB into ${name}`;
-    try {
-      createLike(temporaryPath, this.path, false)(temporaryPath);
-      replaceFile(temporaryPath, this.path);
-      this.#received = this.#file;
-      step = `sync DB directory ${name}`;
-      syncDirectory(this.#directory);
+    const { config, directory } = this.#deps;
+    const { snapshots } = directory;
+    createLike(temporaryPath, this.path)(temporaryPath);
+    const failure = this.lock.isHeldByAnother
+      ? LOCKED
+      : runNow(directory.installSnapshot(placeOf(config), temporaryPath.toString('latin1'), 'off'));
+    if (directory.snapshots !== snapshots) this.#received = this.#file;
+    if (failure === null) {
       this.#predatesSync = false;
       return null;
-    } catch (error) {
-      return `Failed trying to ${step} in PRIMARY <-> REPLICA synchronization: ${strerror(error)}`;
     }
+    const step = failure.operation === 'fsync-directory' ? 'sync DB directory' : 'rename the temp DB into';
+    return `Failed trying to ${step} ${this.#file.name} in PRIMARY <-> REPLICA synchronization: ${failure.error}`;
   }
 
   /** The name that the last received file was given. `dbfilename` can change while it is loaded. */
@@ -334,22 +340,22 @@ export class Rdb {
     const files = this.#saveFiles();
     const changes = this.#unsaved;
     this.#saves++;
-    const fileOptions = {
-      ...this.#fileOptions({ keepCache: forReplicas, forReplicas }),
-      installAs: files.path,
-      aofState: this.#deps.aofState(false),
-    };
-    const keepMode = this.#createTemporary(files);
-    const job = jobs.startFile(files.temporaryPath, fileOptions);
+    const aof = this.#deps.beginSave();
+    const fileOptions = { ...this.#fileOptions({ keepCache: forReplicas, forReplicas }), header: aof.header };
+    const endTemporary = this.#createTemporary(files);
+    const job = this.lock.isHeldByAnother
+      ? LOCKED
+      : jobs.startFile(files.temporaryPath, fileOptions, this.#installation(files, aof));
     if ('operation' in job) {
-      this.#discardFailed(job, files);
+      endTemporary(false);
+      this.#logFailure(job, files);
       this.#step({ type: 'not-started', now: monotonicSeconds() });
       return null;
     }
     job.onEnd((outcome) => {
+      endTemporary(outcome.kind === 'done');
       switch (outcome.kind) {
         case 'done':
-          keepMode();
           log.notice('DB saved on disk');
           native.rdb.markSaved(changes);
           this.#replaced = false;
@@ -357,9 +363,9 @@ export class Rdb {
           this.#lastSave = saveTime();
           return;
         case 'failed':
-          return this.#discardFailed(outcome.failure, files);
+          return this.#logFailure(outcome.failure, files);
         case 'cancelled':
-          return this.removeFile(files.temporaryPath);
+          return;
         default:
           return unknownOutcome(outcome);
       }
@@ -367,6 +373,19 @@ export class Rdb {
     log.notice('Background saving started');
     this.#track(job, 'disk');
     return { job, path: files.path };
+  }
+
+  #installation({ place, temporaryPath }: SaveFiles, aof: AofAtSave): Install {
+    return (done) => {
+      let cancelSteps: Cancel | undefined;
+      const cancelWait = aof.whenSynced((coverage) => {
+        cancelSteps = runInBackground(
+          this.#deps.directory.installSnapshot(place, temporaryPath, coverage),
+          done,
+        );
+      });
+      return () => (cancelSteps ?? cancelWait)();
+    };
   }
 
   /** Makes `job` the running save until it ends. */
@@ -408,16 +427,20 @@ export class Rdb {
 
   #saveFiles(): SaveFiles {
     const { config } = this.#deps;
-    const { path } = config.directory;
-    const temporaryName = `temp-${tempTagFor(config.directory, this.#file.name, 'dump.rdb')}.rdb`;
-    const directory = path === '' ? 'unknown' : path;
-    return { ...this.#file, directory, temporaryName, temporaryPath: this.#path(temporaryName) };
+    const { name, path } = this.#file;
+    const temporaryName = `temp-${tempTagFor(config.directory, name, 'dump.rdb')}.rdb`;
+    return { place: placeOf(config), path, temporaryName, temporaryPath: this.#path(temporaryName) };
   }
 
-  /** Returns the step that follows a successful save. */
-  #createTemporary({ path, temporaryPath }: SaveFiles): () => void {
-    const finish = createLike(toPath(temporaryPath), toPath(path), false);
-    return () => finish(toPath(path));
+  /** Returns the step that follows the save. */
+  #createTemporary({ path, temporaryPath }: SaveFiles): (isInstalled: boolean) => void {
+    const keepMode = createLike(toPath(temporaryPath), toPath(path));
+    const release = holdTemporaryFile(toPath(temporaryPath));
+    return (isInstalled) => {
+      if (isInstalled) keepMode(toPath(path));
+      else this.removeFile(temporaryPath);
+      release();
+    };
   }
 
   #fileOptions({ keepCache = false, forReplicas = false, unlogged = false }): SaveFileOptions {
@@ -428,10 +451,10 @@ export class Rdb {
     return { ...fileOptions, ...(unlogged ? null : history()), ...slots.fields(forReplicas) };
   }
 
-  /** Logs the failure of a save and removes its temporary file. */
-  #discardFailed(failure: SaveFailure, files: SaveFiles): void {
+  #logFailure(failure: SaveFailure, files: SaveFiles): void {
     const { operation, error } = failure;
-    const { directory, name, temporaryName: temporary } = files;
+    const { dir: directory, dbfilename: name } = files.place;
+    const temporary = files.temporaryName;
     if (operation === 'open') {
       this.#warn(
         `Failed opening the temp RDB file ${temporary} (in server root dir ${directory}) for saving: ${error}`,
@@ -442,10 +465,11 @@ export class Rdb {
       );
     } else if (operation === 'fsync-directory') {
       this.#warn(`Failed to fsync directory while saving DB: ${error}`);
+    } else if (operation === 'lock') {
+      this.#warn(`Can't save ${name} in ${directory}: ${error}. Give each server its own dir or dbfilename.`);
     } else if (!isGivenUp(failure)) {
       this.#warn(`Write error while saving DB to the disk(${operation}): ${error}`);
     }
-    if (operation !== 'open') this.removeFile(files.temporaryPath);
   }
 
   /** Starts writing an AOF base file in the background, and logs its failure. Null: it failed to start. */
@@ -525,10 +549,5 @@ export class Rdb {
 
   #warn(bytes: string): void {
     this.#deps.log.warning(Buffer.from(bytes, 'latin1'));
-  }
-
-  get #directory(): Buffer {
-    const { path } = this.#deps.config.directory;
-    return toPath(path === '' ? '.' : path);
   }
 }

@@ -57,8 +57,8 @@ export type RewriteEvent =
   /** The files already hold the data: they were opened at the start, or a full sync's file has become the base. */
   | { readonly type: 'base-adopted' }
   | { readonly type: 'disable' }
-  /** `dir` has changed, and no longer holds the AOF's files. */
-  | { readonly type: 'directory-changed' }
+  /** The files in `dir` no longer hold the data, as after a change of `dir`. */
+  | { readonly type: 'files-outdated' }
   /** BGREWRITEAOF */
   | ({ readonly type: 'request' } & Obstacles)
   | {
@@ -114,8 +114,8 @@ export function rewriteStep(state: RewriteState, event: RewriteEvent): Transitio
       return { state: { ...state, mode: 'on', lastOk: true, failures: 0 }, effects: [] };
     case 'disable':
       return disable(state);
-    case 'directory-changed':
-      return directoryChanged(state);
+    case 'files-outdated':
+      return filesOutdated(state);
     case 'request':
       return request(state, event);
     case 'tick':
@@ -168,7 +168,7 @@ function enable(state: RewriteState, { saving, inTransaction }: Obstacles): Tran
   };
 }
 
-function directoryChanged(state: RewriteState): Transition {
+function filesOutdated(state: RewriteState): Transition {
   const { state: waiting, effects } = awaitBase(state);
   return { state: { ...waiting, scheduled: true }, effects: [{ type: 'stop-writing' }, ...effects] };
 }

@@ -4,6 +4,8 @@
  * A job ends exactly once, and each subscriber receives the outcome exactly once, whatever the cause.
  */
 
+import type { ErrorBoundary } from '../base/error-boundary.js';
+import type { Cancel } from '../base/file-steps.js';
 import type { NativeServer } from '../native/addon.js';
 import type { SaveFailure, SaveFileOptions } from '../native/rdb.js';
 
@@ -17,7 +19,7 @@ export type CancelReason =
   | 'shutdown';
 
 export type SnapshotOutcome =
-  /** The file is complete and synced, or the last byte is queued for the replicas. */
+  /** The file is complete, synced and installed, or the last byte is queued for the replicas. */
   | { readonly kind: 'done' }
   | { readonly kind: 'failed'; readonly failure: SaveFailure }
   /** Not an error: it must not stop writes or delay the next snapshot. */
@@ -33,6 +35,9 @@ export interface SnapshotJob {
   cancel(reason: CancelReason): void;
 }
 
+/** Puts a complete file in its place, in the background. */
+export type Install = (done: (failure: SaveFailure | null) => void) => Cancel;
+
 /** For the default branch of a switch over outcomes: it does not compile if a case is missing. */
 export function unknownOutcome(outcome: never): never {
   throw new Error(`Unknown snapshot outcome: ${JSON.stringify(outcome)}`);
@@ -47,7 +52,10 @@ class Job implements SnapshotJob {
   #outcome: SnapshotOutcome | null = null;
   readonly #subscribers: SnapshotSubscriber[] = [];
 
-  constructor(pendingEvents: number) {
+  constructor(
+    pendingEvents: number,
+    private readonly install: Install | undefined,
+  ) {
     this.pendingEvents = pendingEvents;
   }
 
@@ -61,7 +69,11 @@ class Job implements SnapshotJob {
   }
 
   countEvent(): void {
-    if (--this.pendingEvents === 0) this.end({ kind: 'done' });
+    if (--this.pendingEvents > 0) return;
+    const done = (failure: SaveFailure | null) =>
+      this.end(failure ? { kind: 'failed', failure } : { kind: 'done' });
+    if (this.install === undefined) done(null);
+    else this.#subscribers.unshift(this.install(done));
   }
 
   end(outcome: SnapshotOutcome): void {
@@ -91,13 +103,18 @@ export class SnapshotJobs {
   /** The core has one pipe to replicas, so at most one job uses it. */
   #diskless: Job | null = null;
 
-  constructor(native: NativeServer) {
+  constructor(
+    native: NativeServer,
+    private readonly boundary: ErrorBoundary,
+  ) {
     this.#native = native;
   }
 
   /** Starts writing the current contents of all databases to a file. */
-  startFile(path: string, options: SaveFileOptions): SnapshotJob | SaveFailure {
-    return this.#start(() => this.#native.rdb.beginSave(path, options), false);
+  startFile(path: string, options: SaveFileOptions, install?: Install): SnapshotJob | SaveFailure {
+    const guarded: Install | undefined =
+      install && ((done) => install(this.boundary.wrap('the end of a save', 'continue', done)));
+    return this.#start(() => this.#native.rdb.beginSave(path, options), false, guarded);
   }
 
   /** Starts writing the current contents of all databases to the connections of replicas. */
@@ -121,13 +138,13 @@ export class SnapshotJobs {
     this.#diskless?.countEvent();
   }
 
-  #start(begin: () => number | SaveFailure, diskless: boolean): SnapshotJob | SaveFailure {
+  #start(begin: () => number | SaveFailure, diskless: boolean, install?: Install): SnapshotJob | SaveFailure {
     const before = performance.now();
     const id = begin();
     if (typeof id !== 'number') return id;
     this.lastStartUs = Math.ceil((performance.now() - before) * 1000);
     this.started++;
-    const job = new Job(diskless ? 2 : 1);
+    const job = new Job(diskless ? 2 : 1, install);
     this.#running.set(id, job);
     if (diskless) this.#diskless = job;
     this.#updateAofSaving();

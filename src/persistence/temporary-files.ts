@@ -12,6 +12,7 @@ import { NEW_FILE_MODE } from '../base/text-file.js';
 import type { Config } from '../config/config.js';
 import { joinPath } from '../config/directory.js';
 import { openAddon } from '../native/addon.js';
+import { placeOf, recordName } from './choice/facts.js';
 import { namesIn } from './file-contents.js';
 import { removeFile } from './replace-file.js';
 
@@ -45,9 +46,10 @@ export function removeAbandonedFiles(config: Config, log: Log): void {
   const directory = config.directory.path;
   const aof = config.str('appendfilename');
   const dataFiles = [config.str('dbfilename'), aof];
+  const inAofDirectory = [`${aof}.incr`, `${aof}.manifest`, `${recordName(placeOf(config))}.new`];
   const names = [
     ...namesIn(directory).filter((name) => TEMPORARY_NAME.test(name) && !dataFiles.includes(name)),
-    ...['incr', 'manifest'].map((kind) => joinPath(config.str('appenddirname'), `temp-${aof}.${kind}`)),
+    ...inAofDirectory.map((name) => joinPath(config.str('appenddirname'), `temp-${name}`)),
   ];
   for (const name of names) {
     const path = joinPath(directory, name);

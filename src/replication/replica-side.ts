@@ -241,16 +241,18 @@ export class ReplicaSide implements ReplicaEnvironment {
   }
 
   get mode(): LoadMode {
-    const { config, native } = this.#deps;
+    const { config, native, rdb } = this.#deps;
+    // The received file would replace another server's snapshot.
+    const toFile = () => (rdb.lock.isHeldByAnother ? 'aside' : 'file');
     switch (config.choice('repl-diskless-load')) {
       case 'swapdb':
         return 'aside';
       case 'flush-before-load':
         return 'direct';
       case 'on-empty-db':
-        return native.cluster.hasKeys() ? 'file' : 'direct';
+        return native.cluster.hasKeys() ? toFile() : 'direct';
       default:
-        return 'file';
+        return toFile();
     }
   }
 

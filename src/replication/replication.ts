@@ -156,19 +156,19 @@ export class Replication {
     return this.replicaSide.diverged ? 0 : this.replicaSide.offset;
   }
 
-  /** Called before the RDB file is loaded at start-up. */
+  /** Called before the RDB file is loaded at start-up, or after an AOF whose position is known. */
   restoring(): void {
     this.#startsAsReplica = this.following || this.#deps.clusterReplica();
     if (!this.#startsAsReplica) this.history.recordDuringLoad();
   }
 
   /** Called after the load at start-up: restores the file's replication position, if it has one. */
-  restored(): void {
-    const { replicationId, replicationOffset, streamDb } = this.#deps.native.rdb.loading();
+  restored(ofAof?: ReplicationFields): void {
+    const { replicationId, replicationOffset, streamDb } = ofAof ?? this.#deps.native.rdb.loading();
     const known = replicationId !== '' && replicationOffset >= 0;
     if (this.#startsAsReplica) {
       if (known) this.replicaSide.restored(replicationId, replicationOffset, streamDb);
-      this.#loadedSyncFile = known && this.#deps.config.value('save').length === 0;
+      this.#loadedSyncFile = known && ofAof === undefined && this.#deps.config.value('save').length === 0;
     } else if (known) {
       this.history.continueFromFile(replicationId, replicationOffset);
     } else {

@@ -10,6 +10,8 @@ export interface ServerHost {
   readonly ownsThread: boolean;
   /** The process is one of our programs, which the server may end. */
   readonly ownsProcess?: true;
+  /** It runs as `kvasir container`. */
+  readonly inContainer?: boolean;
   /** Absolute path of the program, latin1 bytes. */
   readonly executable?: string;
   readonly supervised?: ServerContext['supervised'];

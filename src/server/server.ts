@@ -18,7 +18,6 @@ import { Cluster } from '../cluster/cluster.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { Config } from '../config/config.js';
 import { deriveGroupTls } from '../config/group.js';
-import { implyAof } from '../config/implied-aof.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { Group } from '../group/group.js';
 import type { ServerContext } from '../handlers/context.js';
@@ -30,6 +29,8 @@ import type { ShardNode } from '../node/shard-node.js';
 import { SharedUsers } from '../node/shared-users.js';
 import { AppendOnlyFile } from '../persistence/aof.js';
 import type { AofSections } from '../persistence/aof-load.js';
+import { configureAof } from '../persistence/choice/aof-setting.js';
+import { DataDirectory } from '../persistence/data-directory.js';
 import { Rdb } from '../persistence/rdb.js';
 import type { SlotsInFiles } from '../persistence/slots-in-files.js';
 import { SnapshotJobs } from '../persistence/snapshot-jobs.js';
@@ -37,22 +38,19 @@ import { removeAbandonedFiles } from '../persistence/temporary-files.js';
 import { Replication } from '../replication/replication.js';
 import { Programs } from '../scripting/programs.js';
 import { ClusterSearch } from '../search/cluster-search.js';
-import { AofAtSave } from './aof-at-save.js';
 import { Backup } from './backup.js';
 import { startCompression } from './compression.js';
 import type { ServerSetup } from './configure.js';
 import { disownData } from './former-member.js';
-import { findAof, stateOf } from './found-aof.js';
 import { seedHashes } from './hash-seed.js';
 import type { ServerHost } from './host.js';
 import { HostLimits } from './host-limits.js';
 import { endAbandonedImportMode } from './import-mode.js';
 import { closeListeners, openClusterBus, openListeners } from './listen.js';
+import { chooseFile, loadFile } from './load.js';
 import { Loop } from './loop.js';
 import { followConfig, pushIoThreads } from './native-settings.js';
-import { checkDataFiles, findRivalSnapshot } from './newest-data.js';
 import { disableJavaScriptOnceOpen } from './open-server.js';
-import { lockRdbFile } from './rdb-lock.js';
 import { Shutdown } from './shutdown.js';
 import { openTier } from './tier.js';
 import { Tls } from './tls.js';
@@ -101,6 +99,7 @@ export class Server implements ServerContext {
   readonly #host: ServerHost;
   readonly #loop: Loop;
   readonly #snapshots: SnapshotJobs;
+  readonly #directory: DataDirectory;
   readonly #createdAt = monotonicMs();
   readonly #limits: HostLimits;
   #group: Group | null = null;
@@ -109,7 +108,7 @@ export class Server implements ServerContext {
   readonly #httpServices: Promise<() => void>[] = [];
   #resolveStopped!: (outcome: Promise<Error | null>) => void;
 
-  /** @throws ServerError if the ACL users, the data files, nodes.conf, the locale or the hash seed are unusable. */
+  /** @throws ServerError if the ACL users, nodes.conf, the locale or the hash seed are unusable. */
   constructor({ config, log, commands, acl }: ServerSetup, host: ServerHost) {
     this.config = config;
     this.log = log;
@@ -125,8 +124,10 @@ export class Server implements ServerContext {
     this.stopped = new Promise((resolve) => {
       this.#resolveStopped = resolve;
     });
-    if (config.str('failover-group') !== '' && config.value('save').length > 0) implyAof(config);
-    checkDataFiles(config, !host.ownsProcess);
+    const kind = host.inContainer ? 'container' : host.ownsProcess ? 'standalone' : 'embedded';
+    this.#directory = new DataDirectory(config, log, configureAof(config, kind), (dir) =>
+      this.aof.holds(dir),
+    );
     seedHashes(config.str('hash-seed'));
     this.#loop = this.#createLoop();
     const { native } = this.#loop;
@@ -134,7 +135,7 @@ export class Server implements ServerContext {
     try {
       this.programs = new Programs({ commands, config, log, native });
       this.tls = new Tls(config, log, native);
-      this.#snapshots = new SnapshotJobs(native);
+      this.#snapshots = new SnapshotJobs(native, this.boundary);
       const slots: SlotsInFiles = {
         fields: (forReplicas) => this.cluster?.slotFields(forReplicas) ?? {},
         loadBegins: () => this.cluster?.loadBegins(),
@@ -247,7 +248,7 @@ export class Server implements ServerContext {
     const { config, log } = this;
     if (!skipLoad && releases.size > 0) await Promise.all(releases);
     if (this.ended) return;
-    if (!this.#host.ownsProcess) lockRdbFile(config, this.native);
+    this.rdb.lock.acquire();
     removeAbandonedFiles(config, log);
     if (config.str('failover-group') !== '') await this.#createGroup(ephemeralPort);
     // The controller's file may have shared users although the parameter is off.
@@ -274,8 +275,9 @@ export class Server implements ServerContext {
     if (this.ended) return;
     config.logNotApplicable();
     log.notice('Server initialized');
+    const chosen = skipLoad ? null : chooseFile(this, this.#directory);
     if (node === null) disownData(config, this.native, log);
-    if (!skipLoad) await this.#load(aofSections);
+    if (chosen !== null) await loadFile(this, chosen, aofSections);
     if (this.ended) return;
     node?.loaded();
     // Delete the keys that expired while the server was down, before the first client can turn active expiry off.
@@ -310,23 +312,6 @@ export class Server implements ServerContext {
     return started;
   }
 
-  async #load(aofSections: AofSections | undefined): Promise<void> {
-    const loadRdb = async () => {
-      this.cluster?.configureReplica();
-      this.replication.restoring();
-      await this.rdb.loader.restore();
-      this.replication.restored();
-    };
-    if (!this.config.bool('appendonly')) await loadRdb();
-    // A replica's RDB file may be one that its primary sent, and that the AOF was about to adopt.
-    const isReplica = this.node?.isReplica || this.config.value('replicaof') !== null;
-    const rival =
-      this.config.bool('appendonly') && !isReplica
-        ? findRivalSnapshot(this.config, !this.#host.ownsProcess)
-        : null;
-    await this.aof.start(loadRdb, rival, aofSections);
-  }
-
   /** Ends the server as a crash would: nothing is saved, and no pending reply or cluster vote is sent. */
   #fail(code: string, message: string): void {
     if (this.ended) return;
@@ -342,7 +327,7 @@ export class Server implements ServerContext {
     releases.add(released);
     this.#resolveStopped(released.then(() => error));
     this.native.reactor.halt();
-    this.native.rdb.unlock();
+    this.rdb.lock.release();
     this.native.reactor.releasePort();
     if (this.programs.execution.running !== null) this.#abandonScript();
     if (error !== null) this.node?.close();
@@ -506,11 +491,12 @@ export class Server implements ServerContext {
       config,
       log,
       native,
+      directory: this.#directory,
       saving: () => this.rdb.saving,
       isDatasetInconsistent: () => this.loading || this.programs.execution.running !== null,
       rewrite: (path, format) => this.rdb.rewriteBase(path, format === 'aof'),
       rewriteNow: (path, format) => this.rdb.writeBase(path, format === 'aof'),
-      loadRdb: (path, now) => this.rdb.loader.loadBase(path, now),
+      loadRdb: (path, now, mayFail) => this.rdb.loader.loadBase(path, now, mayFail),
       emptied: () => this.programs.functions.flush(),
       slots,
       fatal: () => this.#fail('ERR_KVASIR_FATAL', 'The append-only file cannot be opened.'),
@@ -519,18 +505,14 @@ export class Server implements ServerContext {
 
   #createRdb(slots: SlotsInFiles): Rdb {
     const { config, log, native } = this;
-    const aofAtSave = new AofAtSave(config, native.aof);
     return new Rdb({
       config,
       log,
       native,
       jobs: this.#snapshots,
       rewriting: () => this.aof.rewriting,
-      aofState: (isForeground) => {
-        if (this.aof.hasBase) return stateOf(aofAtSave.sync(isForeground), true);
-        // A replica's AOF lags only during a full sync, which a restart repeats.
-        return stateOf(findAof(config), config.bool('appendonly') && this.replication.following);
-      },
+      directory: this.#directory,
+      beginSave: () => this.aof.beginSave(),
       history: () => {
         const own = () =>
           this.cluster === null ? this.replication.fields() : this.cluster.dataFiles.filePosition();

@@ -217,16 +217,6 @@ export class ShardHost {
 
   // ------------------------------------------------------------------ the data files
 
-  /** Before loaded(): the seal of the last clean stop, unless the loaded file has the data of that stop. */
-  get unloadedSeal(): string | null {
-    const retention = this.plane.node()?.copy.record.files?.retention;
-    if (retention?.kind !== 'stopped') return null;
-    const { resume, seal } = retention;
-    const file = this.world.core.loadedFile();
-    const isSamePoint = resume !== null && file?.resume?.id === resume.id && file.offset === resume.offset;
-    return file?.seal === seal || isSamePoint ? null : seal;
-  }
-
   /** Called after the load at start-up. `wasMember`: the node has lost the controller's file, and will fetch the state again. */
   loaded(verdict: Verdict, wasMember = false): void {
     const { core } = this.world;
@@ -317,7 +307,8 @@ export class ShardHost {
     if (this.plane.node() === null) return;
     const seal = core.finalSeal();
     const resume = core.hasDiverged() ? null : this.position;
-    const retention = seal === null ? NO_RETENTION : ({ kind: 'stopped', seal, resume } as const);
+    // A stop that has not completed the files leaves what a crash would.
+    const retention = seal === null ? core.retention() : ({ kind: 'stopped', seal, resume } as const);
     this.#report({ type: 'retention', retention, marks: this.data.files.marks() });
     if (!this.isClosed) this.plane.node()!.stopped();
     this.close();

@@ -69,14 +69,12 @@ test('every mode installs and upgrades under the restricted policy', async () =>
   await expect(
     deploy('server', 'persistence.enabled=false,persistence.storageClass=,backup.existingClaim='),
   ).rejects.toThrow('cannot change persistence.enabled');
-  await expect(deploy('server', 'config.appendonly=false')).rejects.toThrow('confirmAppendonly=no');
   for (const change of ['persistence.size=16Gi', 'persistence.storageClass=slow'])
     await expect(deploy('server', change)).rejects.toThrow('cannot change persistence.size or');
   await expect(deploy('group', 'persistence.storageClass=-')).rejects.toThrow('or the storage class');
   expect(await config()).not.toContain('appendonly no');
-  await deploy('server', 'config.appendonly=false,confirmAppendonly=no');
+  await deploy('server', 'config.appendonly=false');
   expect(await config()).toContain('appendonly no');
-  await expect(deploy('server', 'config.appendonly=yes')).rejects.toThrow('confirmAppendonly=yes');
 
   const release = temporaryDirectory();
   await run('git', '-C', packageRoot, 'archive', `--output=${release}/0.4.0.tar`, '000d5f56', 'deploy');

@@ -19,8 +19,6 @@ cluster:
   replicasPerShard: 1
 # An upgrade that removes pods is refused, unless this is the number of pods that remain.
 confirmScaleDownTo: 0
-# An upgrade that changes config.appendonly is refused, unless this is the new value.
-confirmAppendonly: ''
 
 image:
   registry: ''

@@ -55,7 +55,20 @@ void AofBinding::record_offsets(bool on) {
 
 void AofBinding::mark_loadable() { engine.aof.mark_loadable(); }
 
-void AofBinding::start_sync() { engine.aof.flush_and_start_sync(now_ms()); }
+void AofBinding::start_sync() {
+  engine.aof.flush_and_start_sync(now_ms());
+  kept.aof_sync_goal = engine.aof.end();
+}
+
+bool AofBinding::has_synced() {
+  AofWriter& aof = engine.aof;
+  // This collects the results. The next turn handles a failure.
+  (void)aof.flush(now_ms());
+  if (aof.is_durable(kept.aof_sync_goal)) return true;
+  // An fsync that was running already may have covered less.
+  if (aof.pending_syncs() == 0) aof.flush_and_start_sync(now_ms());
+  return false;
+}
 
 bool AofBinding::flush() { return engine.aof.flush(now_ms(), true); }
 

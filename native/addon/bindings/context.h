@@ -53,6 +53,7 @@ struct BindingState {
   std::unique_ptr<BusHost> bus;           // in a cluster or a group
   std::unique_ptr<AofLoader> aof_loader;  // while a file is being loaded
   int64_t aof_loaded_offset = -1;
+  AofWriter::Position aof_sync_goal;
   std::unique_ptr<Rehearsal> dry_run;  // while a debugged script's changes are to be undone
   FileLock cluster_lock;
   AofLock aof_lock;

@@ -9,6 +9,7 @@
 
 #include "base/system/file_size.h"
 #include "generated.h"
+#include "persist/aof/aof_lock.h"
 
 namespace kvasir::js {
 
@@ -72,17 +73,19 @@ bool FilesBinding::copy_posix_acl(const std::string& path, int fd) {
   return fsetxattr(fd, kName, acl.data(), acl.size(), 0) == 0;
 }
 
-RdbOrigin FilesBinding::read_rdb_origin(const std::string& path) {
-  RdbOrigin origin{.created = 0, .aof_state = ""};
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return origin;
+bool FilesBinding::is_locked(const std::string& directory, const std::string& name) {
+  return AofLock::is_held(directory, name);
+}
+
+std::vector<HeaderField> FilesBinding::read_rdb_header(const std::string& path) {
+  std::vector<HeaderField> header;
+  const int fd = ::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+  if (fd < 0) return header;
   for (RdbField& field :
-       RdbCheck(fd, regular_file_size(fd).value_or(RdbSource::kUnknown), false).read_header()) {
-    if (field.name == "ctime") origin.created = std::strtod(field.value.c_str(), nullptr);
-    if (field.name == kAofStateField) origin.aof_state = std::move(field.value);
-  }
+       RdbCheck(fd, regular_file_size(fd).value_or(RdbSource::kUnknown), false).read_header())
+    header.push_back({.name = std::move(field.name), .value = std::move(field.value)});
   ::close(fd);
-  return origin;
+  return header;
 }
 
 std::optional<RdbFindings> FilesBinding::check_rdb(const std::string& path, bool profiled) {

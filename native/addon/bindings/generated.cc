@@ -977,12 +977,19 @@ SlotImportRecord from_js(const Napi::Value& value) {
 }
 
 template <>
+HeaderField from_js(const Napi::Value& value) {
+  return {
+    get_property<std::string>(value, "name"),
+    get_property<std::string>(value, "value"),
+  };
+}
+
+template <>
 SaveFileOptions from_js(const Napi::Value& value) {
   return {
     get_property<bool>(value, "aofBase"),
     get_property<bool>(value, "keepCache"),
     get_property<bool>(value, "incrementalFsync"),
-    get_property<std::optional<std::string>>(value, "installAs"),
     get_property<std::optional<std::vector<int>>>(value, "cpus"),
     get_property<bool>(value, "commands"),
     get_property<std::optional<SignalLine>>(value, "interrupt"),
@@ -995,7 +1002,7 @@ SaveFileOptions from_js(const Napi::Value& value) {
     get_property<std::optional<int>>(value, "streamDb"),
     get_property<std::optional<std::vector<SlotImportRecord>>>(value, "slotImports"),
     get_property<std::optional<std::string>>(value, "openSlots"),
-    get_property<std::optional<std::string>>(value, "aofState"),
+    get_property<std::optional<std::vector<HeaderField>>>(value, "header"),
   };
 }
 
@@ -1411,16 +1418,16 @@ TlsAuthClientsUser from_js(const Napi::Value& value) {
 }
 
 template <>
-Napi::Value to_js(Napi::Env env, const RdbOrigin& value) {
+Napi::Value to_js(Napi::Env env, const HeaderField& value) {
   return make_object(env, "("
-    "_created,"
-    "_aof_state,"
+    "_name,"
+    "_value,"
   ") => ({"
-    "'created': _created,"
-    "'aofState': _aof_state,"
+    "'name': _name,"
+    "'value': _value,"
   "})", {
-    field_to_js(env, value.created),
-    field_to_js(env, value.aof_state),
+    field_to_js(env, value.name),
+    field_to_js(env, value.value),
   });
 }
 
@@ -1661,6 +1668,7 @@ constexpr Method<BindingContext> kAofBinding[] = {
   {"markLoadable", invoke_method<&AofBinding::mark_loadable>},
   {"flush", invoke_method<&AofBinding::flush>},
   {"startSync", invoke_method<&AofBinding::start_sync>},
+  {"hasSynced", invoke_method<&AofBinding::has_synced>},
   {"sync", invoke_method<&AofBinding::sync>},
   {"stop", invoke_method<&AofBinding::stop>},
   {"discard", invoke_method<&AofBinding::discard>},
@@ -2129,7 +2137,8 @@ constexpr Method<ModuleContext> kFilesBinding[] = {
   {"closeDescriptor", invoke_method<&FilesBinding::close_descriptor>},
   {"isFileUnused", invoke_method<&FilesBinding::is_file_unused>},
   {"copyPosixAcl", invoke_method<&FilesBinding::copy_posix_acl>},
-  {"readRdbOrigin", invoke_method<&FilesBinding::read_rdb_origin>},
+  {"isLocked", invoke_method<&FilesBinding::is_locked>},
+  {"readRdbHeader", invoke_method<&FilesBinding::read_rdb_header>},
   {"checkRdb", invoke_method<&FilesBinding::check_rdb>},
 };
 

@@ -75,6 +75,7 @@ struct AofBinding : BindingContext {
   void mark_loadable();
   bool flush();
   void start_sync();
+  bool has_synced();
   bool sync();
   void stop();
   void discard();
@@ -559,11 +560,15 @@ struct SignalLine {
   std::string after;
 };
 
+struct HeaderField {
+  std::string name;
+  std::string value;
+};
+
 struct SaveFileOptions {
   bool aof_base;
   bool keep_cache;
   bool incremental_fsync;
-  std::optional<std::string> install_as;
   std::optional<std::vector<int>> cpus;
   bool commands;
   std::optional<SignalLine> interrupt;
@@ -576,7 +581,7 @@ struct SaveFileOptions {
   std::optional<int> stream_db;
   std::optional<std::vector<SlotImportRecord>> slot_imports;
   std::optional<std::string> open_slots;
-  std::optional<std::string> aof_state;
+  std::optional<std::vector<HeaderField>> header;
 };
 
 struct OpenFailure {
@@ -870,11 +875,6 @@ struct TlsBinding : BindingContext {
   void set_client_auth(const TlsAuthClients& certificate, const TlsAuthClientsUser& user);
 };
 
-struct RdbOrigin {
-  Number created;
-  std::string aof_state;
-};
-
 struct RdbProfile {
   Number keys;
   Number expires;
@@ -910,7 +910,8 @@ struct FilesBinding : ModuleContext {
   void close_descriptor(int fd);
   bool is_file_unused(const std::string& path);
   bool copy_posix_acl(const std::string& path, int fd);
-  RdbOrigin read_rdb_origin(const std::string& path);
+  bool is_locked(const std::string& directory, const std::string& name);
+  std::vector<HeaderField> read_rdb_header(const std::string& path);
   std::optional<RdbFindings> check_rdb(const std::string& path, bool profiled);
 };
 

@@ -39,7 +39,6 @@ FileWriter::Options file_options(const Core& core, const SaveFileOptions& how) {
   options.incremental_fsync = how.incremental_fsync;
   options.memory = &core.keyspace.snapshot_memory();
   options.keep_cache = how.keep_cache;
-  if (how.install_as) options.install_as = *how.install_as;
   if (how.cpus) options.cpus = *how.cpus;
   return options;
 }
@@ -75,7 +74,9 @@ RdbFileTarget::Options target_options(const Core& core, const SaveFileOptions& h
     to.header.fields = search::definition_fields(*core.search);
     to.trailer = search::graph_fields(*core.search);
   }
-  if (how.aof_state) to.header.fields.insert(to.header.fields.begin(), {kAofStateField, *how.aof_state});
+  // First, because read_header() ends at the fields of the indexes.
+  for (const auto& [name, value] : how.header.value_or(std::vector<HeaderField>()))
+    to.header.fields.insert(to.header.fields.begin(), {name, value});
   return to;
 }
 
@@ -103,9 +104,7 @@ std::optional<SaveFailure> RdbBinding::save_now(const std::string& path, const S
     const SignalLine& line = *how.interrupt;
     interrupt.emplace(ExitOnInterrupt::Line{line.logfile, line.before, line.after}, path);
   }
-  FileWriter::Options to_file = file_options(core, how);
-  to_file.path = path;
-  FileWriter writer(fd, to_file);
+  FileWriter writer(fd, file_options(core, how));
   std::unique_ptr<SnapshotTarget> target;
   RdbFileTarget::Options to = target_options(core, how);
   if (how.commands) {

@@ -1,15 +1,6 @@
 /** `kvasir backup restore`: replays each piece by itself into an RDB file, and installs or imports the result. */
 
-import {
-  chmodSync,
-  copyFileSync,
-  existsSync,
-  linkSync,
-  mkdirSync,
-  readdirSync,
-  renameSync,
-  rmdirSync,
-} from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { readManifest } from '../../backup/archive/chain-reader.js';
 import { ALL_SLOTS } from '../../backup/archive/manifest.js';
@@ -24,6 +15,10 @@ import { ToolError } from '../../client/errors.js';
 import { SlotSet } from '../../cluster/view/slot-set.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
+import { markOfSnapshot, recordName } from '../../persistence/choice/facts.js';
+import { covers, formatRecord } from '../../persistence/choice/record.js';
+import { unixTime } from '../../persistence/effects.js';
+import { linkOrCopy } from '../../persistence/replace-file.js';
 import type { Policy } from '../../transfer/policy.js';
 import { planRestore } from '../../transfer/restore.js';
 import { isUndoCopy } from '../../transfer/save/shard-copy.js';
@@ -280,16 +275,17 @@ function requireEmpty(dir: string, except = ''): void {
     throw new ToolError(`${dir} is not empty: it has ${found}. Move it aside, or name a new directory.`);
 }
 
-/** The RDB file is also the base of an AOF, so that a server finds the data whatever `appendonly` says. */
+/** The RDB file is also the base of an AOF, so that Valkey too finds the data whatever `appendonly` says. */
 function installFiles(rdb: string, scratch: string, dir: string, names: FileNames): void {
   const { base } = createAof(scratch, 'rdb', names);
   chmodSync(rdb, 0o600);
-  try {
-    linkSync(rdb, base);
-  } catch {
-    // The file system has no hard links.
-    copyFileSync(rdb, base);
-  }
+  linkOrCopy(rdb, base);
+  const record = formatRecord({
+    date: unixTime(),
+    isImplied: false,
+    lines: [covers(markOfSnapshot(fromUtf8(rdb)))],
+  });
+  writeFileSync(join(dirname(base), recordName(names)), record, { mode: 0o600, flush: true });
   syncDirectory(Buffer.from(dirname(base)));
   requireEmpty(dir, basename(scratch));
   renameSync(dirname(base), join(dir, names.appenddirname));

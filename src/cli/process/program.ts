@@ -154,6 +154,7 @@ function hostServer(
   const server: Server = new Server(setup, {
     ownsThread: true,
     ownsProcess: true,
+    inContainer: start.inContainer === true,
     executable: fromUtf8(resolve(start.cwd, start.program)),
     supervised: supervisor.active === 'none' ? 'no' : supervisor.active,
     restart: (gracefully, delayMs) => {

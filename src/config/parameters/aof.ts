@@ -5,7 +5,7 @@ const fsyncPolicies = ['everysec', 'always', 'no'] as const;
 
 export const aof = [
   bool('appendonly', false, {
-    description: 'Log every write, and load that log at start-up.',
+    description: 'Log every write to the AOF. Unless it is given, a server with save points has an AOF.',
     flags: DENY_LOADING,
     variable: 'core.settings.aof_enabled',
   }),
@@ -16,7 +16,8 @@ export const aof = [
     valid: fileName('appenddirname', 'dirname'),
   }),
   text('appendfilename', 'appendonly.aof', {
-    description: 'Prefix of its files.',
+    description:
+      'Prefix of its files. An AOF that was not asked for is named after `dbfilename`, unless that is `dump.rdb`.',
     flags: IMMUTABLE,
     valid: fileName('appendfilename', 'filename'),
   }),

@@ -425,18 +425,47 @@ test.each(['SAVE', 'BGSAVE'])('a power loss after %s keeps the saved writes in t
   }
 });
 
-test('BGSAVE waits only for the fsync of the first writes to a new AOF', async () => {
+test('BGSAVE installs its file only once the AOF has its writes, and clients are served meanwhile', async () => {
   const server = await DiskServer.start(...AOF, '--appendfsync', 'no');
-  const save = async (value) => {
-    await server.client.pipeline([['SET', 'k', value], ['BGSAVE']]);
-    await expect.poll(() => server.info('rdb_bgsave_in_progress')).toBe('0');
-  };
-  server.disk.delay('sync', 300, INCREMENT);
-  await save('first');
-  server.disk.hold('sync', { ...INCREMENT, once: true });
-  await save('second');
+  const fault = server.disk.hold('sync', { ...INCREMENT, once: true });
+  await server.client.pipeline([['SET', 'k', 'saved'], ['BGSAVE']]);
+  const isSnapshotSynced = () =>
+    server.disk.calls().some(({ call, path }) => call === 'fsync' && /^temp-\d+.rdb/.test(path));
+  await expect.poll(isSnapshotSynced).toBe(true);
+  expect(await server.client.send('SET', 'later', 1)).toBe('OK');
+  expect(await server.info('rdb_bgsave_in_progress')).toBe('1');
+  fault.end();
+  await server.process.logged(/Background saving terminated with success/);
   await server.losePower();
-  expect(await server.client.send('GET', 'k')).toBe('first');
+  expect(await server.client.send('GET', 'k')).toBe('saved');
+});
+
+test.each(['write', 'sync'] as const)('a save outranks an AOF whose %s has failed', async (operation) => {
+  const server = await DiskServer.start(...AOF, '--appendfsync', 'no');
+  server.disk.fail('create', { path: 'temp-rewriteaof*' });
+  server.disk.fail(operation, INCREMENT);
+  expect(await server.client.pipeline([['SET', 'k', 'saved'], ['SAVE']])).toEqual(['OK', 'OK']);
+  await server.losePower();
+  expect(await server.client.send('GET', 'k')).toBe('saved');
+});
+
+test('an AOF whose write succeeds after a save outranks that again', async () => {
+  const server = await DiskServer.start(...AOF, '--appendfsync', 'no');
+  const fault = server.disk.fail('write', INCREMENT);
+  await server.client.pipeline([['SET', 'k', 'saved'], ['SAVE']]);
+  fault.end();
+  await expect.poll(() => server.client.send('APPEND', 'k', '!')).toBe(6);
+  await server.losePower({ tail: 1 });
+  expect(await server.client.send('GET', 'k')).toBe('saved!');
+});
+
+test('a save succeeds while the whole directory of the AOF is full', async () => {
+  const server = await DiskServer.start(...AOF, '--appendfsync', 'no');
+  await server.client.send('SET', 'k', 'logged');
+  server.disk.fill(0, { path: 'appendonlydir/*' });
+  expect(await server.client.pipeline([['SET', 'k', 'saved'], ['SAVE']])).toEqual(['OK', 'OK']);
+  await server.losePower();
+  expect(await server.client.send('GET', 'k')).toBe('saved');
 });
 
 test('a server starts after a power loss that follows its first writes and a save', async () => {

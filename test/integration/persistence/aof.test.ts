@@ -121,14 +121,14 @@ describe('a first AOF beside an RDB file', () => {
     );
   });
 
-  test('that is empty and hides a later RDB file stops the start', async () => {
+  test('that is empty does not hide a later RDB file', async () => {
     const directory = await saved();
     const path = join(directory, 'dump.rdb');
     const rdb = readFileSync(path);
     rmSync(path);
     await (await start(directory)).kill();
     writeFileSync(path, rdb);
-    await expect(start(directory)).rejects.toThrow(/dump.rdb would be lost.*never had any data/);
+    expect(await incrementAndCrash(directory)).toBe(2);
   });
 
   test('survives a crash before each of its files', async () => {
@@ -172,7 +172,9 @@ test('file sequence numbers across rewrites', async () => {
         .replaceAll(/ start.*$/gm, '');
     await expect.poll(read).toBe(lines.join('\n'));
     const there = files.map(([kind, n]) => `appendonly.aof.${n}.${kind}.${kind === 'base' ? 'rdb' : 'aof'}`);
-    await expect.poll(() => readdirSync(inside).sort()).toEqual([...there, 'appendonly.aof.manifest'].sort());
+    await expect
+      .poll(() => readdirSync(inside).sort())
+      .toEqual([...there, 'appendonly.aof.manifest', 'appendonly.aof.dump.rdb.order'].sort());
   };
   const rewrite = () => client.send('BGREWRITEAOF');
   await client.send('SET', 'key', 'value');
@@ -290,7 +292,7 @@ describe('increments', () => {
     expect(await field(client, 'aof_last_write_status')).toBe('ok');
     const inside = join(directory, 'appendonlydir');
     const size = readdirSync(inside)
-      .filter((name) => !name.endsWith('.manifest'))
+      .filter((name) => /\.(rdb|aof)$/.test(name))
       .reduce((sum, name) => sum + statSync(join(inside, name)).size, 0);
     expect(await field(client, 'aof_current_size')).toBe(String(size));
     expect(await field(client, 'aof_buffer_length')).toBe('0');

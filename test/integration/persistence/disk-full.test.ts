@@ -71,7 +71,7 @@ describe.skipIf(!mounted)('a full disk', () => {
     (readdirSync(directory, { recursive: true }) as string[]).filter((name) => /temp-/.test(name));
 
   test('BGSAVE fails cleanly, and with save points writes are refused until one succeeds', async () => {
-    await start('--save', '3600 1000000');
+    await start('--save', '3600 1000000', '--appendonly', 'no');
     for (let i = 0; i < 20; i++) expect(await write()).toBe('OK');
     fill(MEGABYTE);
     expect(await client.send('BGSAVE')).toBe('Background saving started');

@@ -1,7 +1,8 @@
-/** A directory has a snapshot and an AOF. A start serves the newer data, or refuses and leaves both alone. */
+/** A directory has a snapshot and an AOF. A start serves the newer data. histories.test.ts has the crashes. */
 import {
   chmodSync,
   cpSync,
+  existsSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -13,7 +14,9 @@ import {
 import { join } from 'node:path';
 import { createServer } from 'kvasir';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { KvasirProcess } from '../../support/kvasir-process.js';
+import { freePort, KvasirProcess } from '../../support/kvasir-process.js';
+import { infoField, linked, same } from '../../support/replication.js';
+import { RespError } from '../../support/resp-client.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
 const [ON, OFF, IMPLIED] = [{ appendonly: true }, { appendonly: false }, {}];
@@ -39,32 +42,32 @@ const filesIn = (dir: string) =>
 const contents = (dir: string) =>
   filesIn(dir).map((path) => [path, statSync(path).mtimeMs, readFileSync(path, 'latin1')]);
 
-async function expectRefusal(dir: string, options: object, reason: string) {
+async function expectRefusal(dir: string, options: object) {
   const before = contents(dir);
-  await expect(run(dir, options)).rejects.toThrow(
-    new RegExp(`${reason}.*move .*aof.* away.*move .*rdb away`),
-  );
+  await expect(run(dir, options)).rejects.toThrow(/has been replaced.*move .*aof.* away.*move .*rdb away/);
   expect(contents(dir)).toEqual(before);
 }
 
-/** Makes the snapshot one of Valkey's, which records nothing of the AOF. */
-function dropRecord(dir: string) {
-  const path = join(dir, 'dump.rdb');
-  const bytes = readFileSync(path, 'latin1').replace('kvasir-aof', 'other-name');
-  writeFileSync(path, `${bytes.slice(0, -8)}${'\0'.repeat(8)}`, 'latin1');
+/** Starts kvasir-server with save points. */
+async function startPlain(dir: string, ...options: string[]) {
+  const server = await KvasirProcess.start(dir, ['--save', '3600 1', ...options]);
+  onTestFinished(() => server.kill());
+  return { server, client: await server.connect() };
 }
 
-/** Changes the time in an RDB file's header, as if the file were a copy of an older one. */
-function backdate(path: string, seconds: number) {
-  const bytes = readFileSync(path);
-  const at = bytes.indexOf('ctime') + 'ctime'.length + 1;
-  bytes.writeInt32LE(bytes.readInt32LE(at) - seconds, at);
-  writeFileSync(path, bytes.fill(0, bytes.length - 8));
+/** Makes the directory one of Valkey's, which keeps no record. */
+function dropRecord(dir: string) {
+  for (const path of filesIn(dir)) if (path.endsWith('.order')) rmSync(path);
+  const path = join(dir, 'dump.rdb');
+  const bytes = readFileSync(path, 'latin1').replaceAll('kvasir-', 'others-');
+  writeFileSync(path, `${bytes.slice(0, -8)}${'\0'.repeat(8)}`, 'latin1');
 }
 
 function ageAof(dir: string) {
   for (const path of filesIn(join(dir, 'appendonlydir'))) utimesSync(path, 1e9, 1e9);
 }
+
+const unloadedIn = (dir: string) => join(dir, 'unloaded', readdirSync(join(dir, 'unloaded'))[0]!);
 
 describe.each([
   ['given', ON],
@@ -79,29 +82,43 @@ describe.each([
       'CONFIG SET appendonly no',
       (dir) => run(dir, ON, ['SET order old', 'CONFIG SET appendonly no', 'SET order new']),
     ],
-  ])('is refused after %s, and both remedies work', async (_, history) => {
+  ])('loads the snapshot after %s, also in a copy', async (_, history) => {
     const [dir, copy] = [temporaryDirectory(), temporaryDirectory()];
     await history(dir);
     cpSync(dir, copy, { recursive: true });
-    for (const each of [dir, copy]) await expectRefusal(each, options, 'with the AOF off');
-    rmSync(join(dir, 'appendonlydir'), { recursive: true });
-    rmSync(join(copy, 'dump.rdb'));
-    expect([await run(dir, options), await run(copy, options)]).toEqual(['new', 'old']);
+    for (const each of [dir, dir, copy]) expect(await run(each, options, [], { save: false })).toBe('new');
+    expect(readdirSync(dir).sort()).toEqual(['appendonlydir', 'dump.rdb']);
   });
 
-  test('is refused if a snapshot was copied in beside an unused AOF', async () => {
+  test('loads a snapshot that was copied in beside an unused AOF', async () => {
     const [dir, other] = [temporaryDirectory(), temporaryDirectory()];
     await run(dir, ON);
     await run(other, OFF, ['SET order new']);
     cpSync(join(other, 'dump.rdb'), join(dir, 'dump.rdb'));
-    await expectRefusal(dir, options, 'never had any data');
+    expect(await run(dir, options)).toBe('new');
   });
 
-  test('loads the AOF beside an empty snapshot that a run without it has saved', async () => {
+  test('is refused after an earlier snapshot was copied back, and both remedies work', async () => {
+    const [dir, copy] = [temporaryDirectory(), temporaryDirectory()];
+    await run(dir, options, ['SET order old']);
+    const backup = readFileSync(join(dir, 'dump.rdb'));
+    await run(dir, options, ['SET order new']);
+    writeFileSync(join(dir, 'dump.rdb'), backup);
+    await expectRefusal(dir, options);
+    cpSync(dir, copy, { recursive: true });
+    rmSync(join(dir, 'appendonlydir'), { recursive: true });
+    rmSync(join(copy, 'dump.rdb'));
+    expect([await run(dir, options), await run(copy, options)]).toEqual(['old', 'new']);
+  });
+
+  test("prefers Valkey's later snapshot, and keeps the AOF", async () => {
     const dir = temporaryDirectory();
-    await run(dir, ON, ['SET order new'], { save: false });
-    await run(dir, OFF);
+    await run(dir, ON, ['SET order old']);
+    await run(dir, OFF, ['SET order new']);
+    dropRecord(dir);
+    ageAof(dir);
     expect(await run(dir, options)).toBe('new');
+    expect(await run(unloadedIn(dir), ON)).toBe('old');
   });
 
   test('loads the AOF that began from a snapshot, after any number of unsaved runs', async () => {
@@ -113,92 +130,163 @@ describe.each([
   });
 });
 
-describe('a newer snapshot without a record', () => {
-  const WRITES = [
-    'DEBUG SET-ACTIVE-EXPIRE 0',
-    'SET order old',
-    'SET soon 1 PX 1000000',
-    'HSET h f 1',
-    'HPEXPIRE h 1 FIELDS 1 f',
-    'JSON.SET j $ [1.50]',
-  ];
+test('a server without an AOF loads a newer one, and leaves its torn tail alone', async () => {
+  const dir = temporaryDirectory();
+  await run(dir, ON, ['SET order old', 'SAVE', 'SET order new'], { save: false });
+  writeFileSync(filesIn(dir).find((path) => path.endsWith('.incr.aof'))!, '*3\r\n$3\r\nSE', { flag: 'a' });
+  const before = contents(dir);
+  for (const options of [OFF, { save: '' }]) expect(await run(dir, options, [], { save: false })).toBe('new');
+  expect(contents(dir)).toEqual(before);
+});
 
-  test('of a clean shutdown lets an implied AOF load', async () => {
+test.each(['.base.rdb', '.incr.aof', '.manifest'])(
+  'a damaged %s stops the start, unless appendonly is no',
+  async (suffix) => {
     const dir = temporaryDirectory();
-    await run(dir, ON, WRITES);
-    dropRecord(dir);
-    ageAof(dir);
+    await run(dir, ON, ['SET order old', 'SAVE', 'SET order new'], { save: false });
+    const path = filesIn(dir).find((each) => each.endsWith(suffix))!;
+    const bytes = readFileSync(path);
+    writeFileSync(
+      path,
+      suffix === '.base.rdb'
+        ? bytes.subarray(0, -12)
+        : Buffer.concat([bytes, Buffer.from('damage\r\n'), bytes]),
+    );
+    for (const options of [IMPLIED, { save: '' }])
+      await expect(run(dir, options)).rejects.toThrow('cannot be loaded');
+    expect(await run(dir, OFF)).toBe('old');
+    expect(existsSync(join(unloadedIn(dir), path.slice(dir.length)))).toBe(true);
     expect(await run(dir, IMPLIED)).toBe('old');
+  },
+);
+
+test('an AOF of a single file is loaded by a reader, and in place of an unused AOF', async () => {
+  const dir = temporaryDirectory();
+  const write = () =>
+    writeFileSync(join(dir, 'appendonly.aof'), '*3\r\n$3\r\nSET\r\n$5\r\norder\r\n$3\r\nnew\r\n');
+  write();
+  expect(await run(dir, { save: '' })).toBe('new');
+  rmSync(join(dir, 'appendonly.aof'));
+  await run(dir, IMPLIED);
+  write();
+  for (let i = 0; i < 2; i++) expect(await run(dir, IMPLIED)).toBe('new');
+});
+
+describe('kvasir-server with save points', () => {
+  test('keeps its writes through a crash', async () => {
+    const dir = temporaryDirectory();
+    const { server, client } = await startPlain(dir);
+    await client.pipeline([['SET', 'order', 'old'], ['SAVE'], ['SET', 'order', 'new']]);
+    await server.kill();
+    expect(await (await startPlain(dir)).client.send('GET', 'order')).toBe('new');
   });
 
-  test.each([0, 3])(
-    'with other data stops an implied AOF that lacks its last %d bytes, but not a given one',
-    async (cut) => {
+  test('runs without an AOF that it cannot create', async () => {
+    const dir = temporaryDirectory();
+    await run(dir, OFF, ['SET order old']);
+    writeFileSync(join(dir, 'appendonlydir'), '');
+    const { server, client } = await startPlain(dir);
+    expect(server.log).toContain('runs without one');
+    expect(await client.pipeline([['GET', 'order'], ['CONFIG', 'GET', 'appendonly'], ['SAVE']])).toEqual([
+      'old',
+      ['appendonly', 'no'],
+      'OK',
+    ]);
+  });
+
+  test('locks its snapshot against a second writer, but not against readers', async () => {
+    const dir = temporaryDirectory();
+    const { server, client } = await startPlain(dir, '--repl-diskless-sync-delay', '0');
+    await client.pipeline([['SET', 'order', 'old'], ['SAVE'], ['SET', 'order', 'new']]);
+    const before = contents(dir);
+    for (const appendonly of ['yes', 'no'])
+      await expect(startPlain(dir, '--appendonly', appendonly)).rejects.toThrow('Another server saves to');
+    const reader = await KvasirProcess.start(dir, []);
+    onTestFinished(() => reader.kill());
+    const second = await reader.connect();
+    expect(await second.pipeline([['GET', 'order'], ['SAVE']])).toEqual(['old', expect.any(RespError)]);
+    await second.send('REPLICAOF', '127.0.0.1', server.port);
+    await expect.poll(() => second.send('GET', 'order')).toBe('new');
+    expect(contents(dir)).toEqual(before);
+  });
+
+  test('resumes replication after a clean restart of either side, while keys expire', async () => {
+    const dirs = [temporaryDirectory(), temporaryDirectory()];
+    const port = await freePort();
+    const start = async (i: number) => {
+      const options = ['--save', '3600 1', '--hz', '500', '--repl-diskless-sync-delay', '0'];
+      const server = await (i === 0
+        ? KvasirProcess.launch(dirs[0]!, options, { port })
+        : KvasirProcess.launch(dirs[1]!, [...options, '--replicaof', '127.0.0.1', `${port}`]));
+      onTestFinished(() => server.kill());
+      await server.ready();
+      return { server, client: await server.connect() };
+    };
+    const pair = [await start(0), await start(1)];
+    await linked(pair[1]!.client);
+    for (const i of [1, 0]) {
+      await expect.poll(() => infoField(pair[1]!.client, 'aof_rewrite_in_progress')).toBe('0');
+      await pair[0]!.client.pipeline([
+        ['SELECT', 3],
+        ['INCR', 'count'],
+        ['EVAL', "for i = 1, 5000 do server.call('SET', i, 1, 'PX', 1 + i % 700) end", 0],
+      ]);
+      await pair[i]!.server.kill('SIGTERM');
+      pair[i] = await start(i);
+      expect(pair[i]!.server.log).toContain('DB loaded from append only file');
+      await expect.poll(() => infoField(pair[0]!.client, 'sync_partial_ok')).toBe('1');
+    }
+    expect(await infoField(pair[0]!.client, 'sync_full')).toBe('0');
+    await pair[0]!.client.send('SELECT', 3);
+    await expect.poll(() => pair[0]!.client.send('DBSIZE')).toBe(1);
+    await same(pair[0]!.client, pair[1]!.client);
+  });
+
+  test('keeps its AOF from a server of another dbfilename, and from a copy of its snapshot', async () => {
+    const dir = temporaryDirectory();
+    const { server, client } = await startPlain(dir, '--enable-protected-configs', 'yes');
+    const rename = (name: string) => ['CONFIG', 'SET', 'dbfilename', name];
+    await client.pipeline([
+      ['SET', 'order', 'old'],
+      rename('saved.rdb'),
+      ['SAVE'],
+      rename('dump.rdb'),
+      ['SAVE'],
+    ]);
+    cpSync(join(dir, 'dump.rdb'), join(dir, 'copied.rdb'));
+    await client.send('SET', 'order', 'new');
+    await server.kill();
+    for (const [name, order] of [
+      ['saved', 'old'],
+      ['copied', 'old'],
+      ['other', null],
+      ['dump', 'new'],
+    ]) {
+      const visitor = await startPlain(dir, '--dbfilename', `${name}.rdb`, '--appendonly', 'yes');
+      expect(await visitor.client.send('GET', 'order')).toBe(order);
+      await visitor.server.kill();
+    }
+  });
+
+  test.each(['SAVE', 'PING'])(
+    'keeps what DEBUG POPULATE has added through %s and a stop',
+    async (command) => {
       const dir = temporaryDirectory();
-      await run(dir, ON, WRITES);
-      await run(dir, OFF, ['SET order new']);
-      const increment = filesIn(dir).find((path) => path.endsWith('.incr.aof'))!;
-      writeFileSync(increment, readFileSync(increment).subarray(0, -cut || undefined));
-      dropRecord(dir);
-      ageAof(dir);
-      await expectRefusal(dir, IMPLIED, 'has other data');
-      expect(await run(dir, ON)).toBe('old');
+      const { server, client } = await startPlain(dir, '--enable-debug-command', 'yes');
+      await client.pipeline([['DEBUG', 'POPULATE', 1000], [command]]);
+      await server.kill(command === 'SAVE' ? 'SIGKILL' : 'SIGTERM');
+      expect(await (await startPlain(dir)).client.send('DBSIZE')).toBe(1000);
     },
   );
 
-  test('that is older than the AOF counts only once it has been copied in', async () => {
-    const dir = temporaryDirectory();
-    await run(dir, OFF, ['SET order old']);
-    await run(dir, ON, ['SET order new'], { save: false });
-    dropRecord(dir);
-    backdate(join(dir, 'dump.rdb'), 100);
-    utimesSync(join(dir, 'dump.rdb'), 1e9, 1e9);
-    expect(await run(dir, IMPLIED, [], { save: false })).toBe('new');
-    utimesSync(join(dir, 'dump.rdb'), 4e9, 4e9);
-    await expectRefusal(dir, IMPLIED, 'has other data');
+  test("uses the AOF of a directory's owner, whatever its name", async () => {
+    const [dir, options] = [temporaryDirectory(), { ...ON, appendfilename: 'shop.aof' }];
+    await run(dir, options, ['SET order old'], { save: false });
+    const { server, client } = await startPlain(dir);
+    expect(await client.send('SET', 'order', 'new', 'GET')).toBe('old');
+    await server.kill('SIGTERM');
+    expect(await run(dir, options)).toBe('new');
   });
-
-  test('stops an abandoned AOF that was copied last', async () => {
-    const dir = temporaryDirectory();
-    await run(dir, ON, ['SET order old']);
-    await run(dir, OFF, ['SET order new']);
-    dropRecord(dir);
-    backdate(join(dir, 'dump.rdb'), 100);
-    backdate(join(dir, 'appendonlydir/appendonly.aof.1.base.rdb'), 200);
-    await expectRefusal(dir, IMPLIED, 'has other data');
-  });
-});
-
-test("another server's newer snapshot stops an implied AOF", async () => {
-  const [dir, other] = [temporaryDirectory(), temporaryDirectory()];
-  await run(dir, IMPLIED, ['SET order old']);
-  await run(other, OFF, ['SET order new']);
-  ageAof(dir);
-  cpSync(join(other, 'dump.rdb'), join(dir, 'dump.rdb'));
-  await expectRefusal(dir, IMPLIED, 'has other data');
-});
-
-test('kvasir-server without appendonly does not ignore an AOF that began after the snapshot', async () => {
-  const dir = temporaryDirectory();
-  await run(dir, OFF, ['SET order old']);
-  await run(dir, ON, ['SET order new'], { save: false });
-  backdate(join(dir, 'dump.rdb'), 100);
-  await expect(KvasirProcess.start(dir, [])).rejects.toThrow('Set appendonly yes to start from the AOF');
-});
-
-test.each([
-  ['no snapshot', ['SET order new']],
-  ['an older snapshot', ['SET order old', 'SAVE', 'SET order new']],
-])('kvasir-server without appendonly does not ignore an AOF beside %s', async (_, commands) => {
-  const dir = temporaryDirectory();
-  await run(dir, ON, commands, { save: false });
-  const refused = await KvasirProcess.launch(dir, ['--save', '3600 1']);
-  expect(await refused.exited).toBe(1);
-  expect(refused.log).toMatch(/Set appendonly yes to start from the AOF, or appendonly no/);
-  expect(await run(dir, ON)).toBe('new');
-  const started = await KvasirProcess.start(dir, ['--save', '3600 1']);
-  onTestFinished(() => started.kill());
-  expect(await (await started.connect()).send('GET', 'order')).toBe('new');
 });
 
 test('embedded servers in one directory keep their own writes without a save', async () => {
@@ -214,28 +302,21 @@ test('embedded servers in one directory keep their own writes without a save', a
 test('an AOF that is named after its snapshot is not passed over', async () => {
   const [dir, options] = [temporaryDirectory(), { dbfilename: 'app.rdb' }];
   await run(dir, { ...options, ...ON }, ['SET order old'], { save: false });
-  await expect(run(dir, { ...options, save: '' })).rejects.toThrow('has writes that app.rdb lacks');
-  expect(await run(dir, options)).toBe('old');
-  const server = await KvasirProcess.start(dir, ['--dbfilename', 'app.rdb', '--save', '3600 1']);
-  await (await server.connect()).send('SET', 'order', 'new');
-  await server.kill('SIGTERM');
-  await expectRefusal(dir, options, 'with the AOF off');
+  expect(await run(dir, { ...options, save: '' })).toBe('old');
+  const { server, client } = await startPlain(dir, '--dbfilename', 'app.rdb');
+  expect(await client.send('SET', 'order', 'new', 'GET')).toBe('old');
+  await server.kill();
+  expect(await run(dir, options)).toBe('new');
 });
 
-test('a snapshot that is also the base, as after a restore, starts until the AOF has writes', async () => {
-  const dir = temporaryDirectory();
-  await run(dir, ON, [], { save: false });
-  const other = temporaryDirectory();
+test('a snapshot that is also the base, as 0.9.0 restores it, does not hide later writes', async () => {
+  const [dir, other] = [temporaryDirectory(), temporaryDirectory()];
+  await run(dir, ON, ['SET order new'], { save: false });
   await run(other, OFF, ['SET order restored']);
+  for (const path of filesIn(dir)) if (path.endsWith('.order')) rmSync(path);
   for (const name of ['dump.rdb', 'appendonlydir/appendonly.aof.1.base.rdb'])
     cpSync(join(other, 'dump.rdb'), join(dir, name));
-  utimesSync(join(dir, 'dump.rdb'), 1e9, 1e9);
-  const server = await KvasirProcess.start(dir, []);
-  onTestFinished(() => server.kill());
-  expect(await (await server.connect()).send('GET', 'order')).toBe('restored');
-  await server.kill();
-  expect(await run(dir, ON, ['SET order new'], { save: false })).toBe('restored');
-  await expect(KvasirProcess.start(dir, [])).rejects.toThrow('Set appendonly yes to start from the AOF');
+  expect(await (await startPlain(dir)).client.send('GET', 'order')).toBe('new');
 });
 
 async function crashStandalone(dir: string, dbfilename: string) {
@@ -244,30 +325,28 @@ async function crashStandalone(dir: string, dbfilename: string) {
   await server.kill();
 }
 
-test('an embedded server does not begin a second AOF beside one of the usual name that may be its own', async () => {
+test('an embedded server does not begin a second AOF beside one of the usual name that is its own', async () => {
   const [dir, options] = [temporaryDirectory(), { dbfilename: 'app.rdb' }];
   await crashStandalone(dir, 'app.rdb');
-  await expect(run(dir, options)).rejects.toThrow("If it is this server's, set appendonly yes");
-  expect(await run(dir, { ...options, ...ON })).toBe('new');
+  expect(await run(dir, options)).toBe('new');
 });
 
 test("an embedded server does not load another's AOF of the usual name", async () => {
   const [dir, other] = [temporaryDirectory(), { dbfilename: 'b.rdb', ...ON }];
   await run(dir, OFF, ['SET order mine']);
   await crashStandalone(dir, 'b.rdb');
-  await expectRefusal(dir, IMPLIED, 'has other data');
+  expect(await run(dir, IMPLIED)).toBe('mine');
   const fresh = temporaryDirectory();
   await run(fresh, IMPLIED, ['SET order mine'], { save: false });
   expect([await run(fresh, other), await run(fresh, IMPLIED)]).toEqual([null, 'mine']);
 });
 
-test('an embedded server that has dropped appendonly before its first save is refused', async () => {
+test('an embedded server that has dropped appendonly before its first save keeps its AOF', async () => {
   const [dir, options] = [temporaryDirectory(), { dbfilename: 'app.rdb' }];
   await run(dir, { ...options, ...ON, appendfilename: 'appendonly.aof' }, ['SET order mine'], {
     save: false,
   });
-  await expect(run(dir, options)).rejects.toThrow("If it is this server's, set appendonly yes");
-  expect(await run(dir, { ...options, ...ON })).toBe('mine');
+  expect(await run(dir, options)).toBe('mine');
 });
 
 test('a server with appendonly keeps its AOF when its snapshot is renamed', async () => {
@@ -287,13 +366,6 @@ test("the AOF of a replica's full sync is not taken by another server in the dir
   await replica.close();
   expect(await run(dir, { dbfilename: 'b.rdb', ...ON }, ['SET order other'])).toBeNull();
   expect(await run(dir, IMPLIED)).toBe('mine');
-});
-
-test('an AOF that another program has begun beside the implied one is not passed over', async () => {
-  const dir = temporaryDirectory();
-  await run(dir, IMPLIED, ['SET order old']);
-  await run(dir, { ...ON, appendfilename: 'appendonly.aof' }, ['SET order new'], { save: false });
-  for (const options of [IMPLIED, ON]) await expect(run(dir, options)).rejects.toThrow('may both be');
 });
 
 test('an AOF loads although rename-command has removed commands in it', async () => {
@@ -338,7 +410,7 @@ test.each([{ save: '' }, OFF])('an embedded server with %j has no AOF', async (o
   expect(readdirSync(dir)).toEqual([]);
 });
 
-test('new files are not for other accounts, and a replaced file keeps its mode', async () => {
+test("new files are not for other accounts, and a replaced file keeps its owner's and group's rights", async () => {
   const dir = temporaryDirectory();
   const modes = () =>
     Object.fromEntries(
@@ -354,7 +426,7 @@ test('new files are not for other accounts, and a replaced file keeps its mode',
   await server.ready();
   const client = await server.connect();
   await client.pipeline([['SET', 'k', 1], ['SAVE']]);
-  expect(modes()).toEqual({ rdb: 0o640, base: 0o640, aof: 0o640, manifest: 0o640 });
+  expect(modes()).toEqual({ rdb: 0o640, base: 0o640, aof: 0o640, manifest: 0o640, order: 0o640 });
   for (const [mode, save] of [
     [0o600, 'SAVE'],
     [0o644, 'BGSAVE'],
@@ -370,6 +442,8 @@ test('new files are not for other accounts, and a replaced file keeps its mode',
       await client.send(command);
       await server.logged(done, from);
     }
-    await expect.poll(modes).toEqual({ rdb: mode, base: aofMode, aof: aofMode, manifest: aofMode });
+    await expect
+      .poll(modes)
+      .toEqual({ rdb: mode & 0o770, base: aofMode, aof: aofMode, manifest: aofMode, order: aofMode });
   }
 });

@@ -221,14 +221,15 @@ describe('a compressed RDB', () => {
   });
 
   test('is the base of an AOF', async () => {
-    const directory = join(scratch, 'appendonlydir');
+    const dir = mkdtempSync(join(scratch, 'aof-'));
+    const directory = join(dir, 'appendonlydir');
     mkdirSync(directory);
     writeFileSync(join(directory, 'base.rdb'), fixture('zstd-streamed'));
     writeFileSync(join(directory, 'incr.aof'), '*3\r\n$3\r\nSET\r\n$4\r\nlast\r\n$1\r\n1\r\n');
     const manifest = join(directory, 'appendonly.aof.manifest');
     writeFileSync(manifest, 'file base.rdb seq 1 type b\nfile incr.aof seq 1 type i\n');
     expect(await startTool(['check-aof', manifest]).ended).toMatchObject({ code: 0 });
-    const started = await startKvasir(['--dir', scratch, '--appendonly', 'yes']);
+    const started = await startKvasir(['--dir', dir, '--appendonly', 'yes']);
     onTestFinished(() => started.kill());
     const reader = await started.connect();
     await expectFixtureKeys(reader);

@@ -280,9 +280,8 @@ describe('release 0.9.0', () => {
   });
 
   test('a snapshot records that the AOF beside it is older', async () => {
-    const directory = copyFixture('newer-snapshot', '0.9.0');
-    await expect(orderIn(directory, { appendonly: true })).rejects.toThrow('with the AOF off');
-    expect(await orderIn(directory, { appendonly: false })).toBe('new');
+    for (const appendonly of [true, false])
+      expect(await orderIn(copyFixture('newer-snapshot', '0.9.0'), { appendonly })).toBe('new');
   });
 
   test('nodes.conf with `busPassword` starts with the password of the server alone', async () => {

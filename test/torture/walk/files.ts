@@ -16,7 +16,6 @@ export interface Image {
   readonly name: string;
   readonly directory: string;
   readonly promised: Record<keyof typeof FILES, Entry | undefined>;
-  readonly aofWasOff: boolean;
 }
 
 /** Copies the files as a power loss would leave them now. The node keeps running. */
@@ -25,14 +24,14 @@ export function imageAfterPowerLoss(walk: Walk, node: Node): Image {
   const cut = cutAofAtFirstGap(directory, node.disk.copyAfterPowerLoss(directory));
   if (cut !== undefined) walk.trace(`the image of ${node.name} is cut at a gap in ${cut}`);
   const promised = { RDB: node.guarantees.rdb, AOF: node.guarantees.aofAfterPowerLoss };
-  return { name: `${node.name} if power failed now`, directory, promised, aofWasOff: node.aofWasOff };
+  return { name: `${node.name} if power failed now`, directory, promised };
 }
 
 export function imageAfterExit(walk: Walk, node: Node, cause: string): Image {
   const directory = walk.newPath(`image-of-${node.name}`);
   cpSync(node.disk.directory, directory, { recursive: true });
   const promised = { RDB: node.guarantees.rdb, AOF: node.guarantees.aofAfterCrash };
-  return { name: `${node.name} after ${cause}`, directory, promised, aofWasOff: node.aofWasOff };
+  return { name: `${node.name} after ${cause}`, directory, promised };
 }
 
 async function load(walk: Walk, image: Image, kind: keyof typeof FILES): Promise<Entry | undefined> {
@@ -66,9 +65,11 @@ async function readAfterStart(
   kind: keyof typeof FILES,
   what: string,
 ): Promise<State> {
-  // A start refuses to hide a snapshot that is newer than the AOF. The snapshot has been checked.
-  if (kind === 'AOF' && image.aofWasOff) rmSync(join(image.directory, FILES.RDB), { force: true });
-  const parameters = { dir: image.directory, appendonly: kind === 'AOF' ? 'yes' : 'no' };
+  // A start chooses the newer file, so it gets a directory with only this one.
+  const dir = walk.newPath(`${kind}-alone`);
+  const part = FILES[kind].split('/')[0]!;
+  cpSync(join(image.directory, part), join(dir, part), { recursive: true });
+  const parameters = { dir, appendonly: kind === 'AOF' ? 'yes' : 'no' };
   const server = await walk.launchLoader(
     parameters,
     walk.plan.moduleTypes || (kind === 'AOF' && hasZeroTail(image)),
@@ -76,6 +77,7 @@ async function readAfterStart(
   if (!(await server.ready())) throw new Finding(`${what} does not load: ${server.lastWarnings}`);
   const state = await readWriterState(server);
   await server.kill();
+  rmSync(dir, { recursive: true });
   return state;
 }
 

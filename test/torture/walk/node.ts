@@ -2,7 +2,7 @@
  * One node of a walk (walk.ts), across its restarts: its settings, its disk, and the writes that it must keep
  * durable.
  */
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { FaultyDisk } from '../../support/faulty-disk.js';
 import { RespError, type RespValue } from '../../support/resp-client.js';
@@ -46,8 +46,6 @@ export class Node {
   runningSave: { entry: Entry; second: number } | undefined;
   /** False until the first rewrite after turning the AOF on has ended. */
   aofComplete = false;
-  /** Whether the AOF has been off since it was last complete, so that the snapshot may be the newer file. */
-  aofWasOff = false;
   /** Odd while a CONFIG SET is in flight. */
   #configVersion = 0;
   #diskCallsAtStart = 0;
@@ -91,7 +89,6 @@ export class Node {
     this.busy = this.stopped = this.diskSuspect = false;
     this.runningSave = undefined;
     this.aofComplete = this.hasAof;
-    this.aofWasOff = !this.hasAof;
     this.#diskCallsAtStart = this.disk.calls().length;
   }
 
@@ -99,13 +96,6 @@ export class Node {
     this.guarantees = {};
     this.runningSave = undefined;
     this.aofComplete = false;
-  }
-
-  /** The remedy that a refused start names for starting from the AOF. */
-  removeSnapshot(): void {
-    rmSync(join(this.disk.directory, 'dump.rdb'));
-    this.disk.syncAll();
-    this.guarantees.rdb = undefined;
   }
 
   /** Returns false if the node did not answer with its statistics. */
@@ -120,7 +110,6 @@ export class Node {
     const rewriting = info.aof_rewrite_in_progress === '1' || info.aof_rewrite_scheduled === '1';
     if (info.aof_enabled === '0') this.aofComplete = false;
     else if (!rewriting && info.aof_last_bgrewrite_status === 'ok') this.aofComplete = true;
-    if (this.aofComplete) this.aofWasOff = false;
     if (this.runningSave !== undefined && Number(info.rdb_last_save_time) > this.runningSave.second) {
       this.guarantees.rdb = this.runningSave.entry;
       this.runningSave = undefined;
@@ -134,7 +123,6 @@ export class Node {
     this.#configVersion++;
     if (reply !== 'OK') return reply;
     if (name === 'appendonly' && value !== this.parameters.appendonly) this.aofComplete = false;
-    if (name === 'appendonly' && value === 'no') this.aofWasOff = true;
     if (name in this.parameters) this.parameters[name] = value;
     return reply;
   }

@@ -256,7 +256,7 @@ export class Walk {
   }
 
   async start(node: Node): Promise<void> {
-    const { name, kind, port, tlsPort, upstream, disk, aofWasOff } = node;
+    const { name, kind, port, tlsPort, upstream, disk } = node;
     const parameters = {
       ...node.parameters,
       ...(tlsPort !== undefined && tlsParameters(tlsPort)),
@@ -273,12 +273,9 @@ export class Walk {
         env: disk.env,
       }),
     );
-    if (await node.process.ready()) return this.trace(`${name} has started`);
-    if (!aofWasOff || !node.process.log.includes('was saved later, with the AOF off'))
+    if (!(await node.process.ready()))
       throw new Finding(`${name} does not start: ${node.process.lastWarnings}`);
-    this.trace(`${name} ended before its AOF had caught up with its snapshot, and needs a choice`);
-    node.removeSnapshot();
-    await this.start(node);
+    this.trace(`${name} has started`);
   }
 
   /** Finds the history entry after which the data set was `state`. */

@@ -78,7 +78,7 @@ describe('turning appendonly on', () => {
     for (const [mode, event] of [
       ['off', { type: 'enable', saving: true, inTransaction: false }],
       ['off', { type: 'enable', saving: false, inTransaction: true }],
-      ['on', { type: 'directory-changed' }],
+      ['on', { type: 'files-outdated' }],
     ] as const) {
       const b = new Harness({ mode, rewriting: true });
       expect(b.send(event)).toContain('cancel');

@@ -85,8 +85,3 @@ client-output-buffer-limit replica {{ . }}mb {{ min . 64 }}mb 60
 {{- end }}
 {{- end }}
 {{- end -}}
-
-{{/* Takes the text of a configuration file. A container's default is yes. */}}
-{{- define "kvasir.appendonly" -}}
-{{- regexMatch "(?mi)^appendonly no$" . | ternary "no" "yes" -}}
-{{- end -}}

@@ -59,12 +59,6 @@
 {{- fail "An upgrade cannot change persistence.size or the storage class. To enlarge the volumes, edit their claims." }}
 {{- end }}
 {{- end }}
-{{- $config := include "kvasir.config" $ }}
-{{- $appendonly := include "kvasir.appendonly" $config }}
-{{- $before := lookup "v1" "ConfigMap" $.Release.Namespace .metadata.name | dig "data" "kvasir.conf" $config | include "kvasir.appendonly" }}
-{{- if not (has $appendonly (list $before (include "kvasir.parameterValue" $.Values.confirmAppendonly))) }}
-{{- fail (printf "With a changed appendonly, the pods would load other files than they have written. Follow docs/guides/helm.md, then set confirmAppendonly=%s." $appendonly) }}
-{{- end }}
 {{- $pods := include "kvasir.pods" $ | int }}
 {{- if and (lt $pods (int .spec.replicas)) (ne $pods (int $.Values.confirmScaleDownTo)) }}
 {{- fail (printf "This upgrade removes pods, which may hold slots or votes. Follow docs/guides/helm.md, then set confirmScaleDownTo=%d." $pods) }}

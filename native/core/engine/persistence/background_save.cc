@@ -53,9 +53,7 @@ BackgroundSaves::~BackgroundSaves() = default;
 int BackgroundSaves::begin(const std::string& path, const Options& options, int* id) {
   const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0640);
   if (fd < 0) return errno;
-  Options at_path = options;
-  at_path.file.path = path;
-  return begin(fd, at_path, id);
+  return begin(fd, options, id);
 }
 
 int BackgroundSaves::begin(int fd, const Options& options, int* id) {

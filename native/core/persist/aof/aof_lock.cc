@@ -68,6 +68,14 @@ AofLock::Result AofLock::acquire(const std::string& directory, const std::string
   return result;
 }
 
+bool AofLock::is_held(const std::string& directory, const std::string& name) {
+  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd < 0) return false;
+  const int holder = request_byte_lock(fd, F_OFD_GETLK, F_WRLCK, lock_byte_of(name));
+  ::close(fd);
+  return holder >= 0 && holder != F_UNLCK;
+}
+
 void AofLock::release() {
   if (fd_ >= 0) ::close(std::exchange(fd_, -1));
 }

@@ -27,6 +27,8 @@ class AofLock {
   // On success, releases the lock on any other directory. `name` must be the same in every call.
   Result acquire(const std::string& directory, const std::string& name);
   void release();
+  // Whether any object, in any process, has that lock.
+  static bool is_held(const std::string& directory, const std::string& name);
 
  private:
   int fd_ = -1;

@@ -190,36 +190,7 @@ void FileWriter::close_file() {
   const bool file = complete && !options_.to_pipe;
   if (file && fsync(fd_) != 0) complete = fail("fsync");
   if (file && !options_.keep_cache) posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED);
-  // A server that starts in this directory removes the temporary files that are not open.
-  const int held = options_.install_as.empty() ? -1 : fcntl(fd_, F_DUPFD_CLOEXEC, 0);
-  if (::close(fd_) != 0 && complete) complete = fail("fclose");
-  if (complete && !options_.install_as.empty()) install();
-  if (held >= 0) ::close(held);
-}
-
-void FileWriter::install() {
-  // Freeing a large replaced file is slow. Holding the old file open defers the freeing to close(), outside
-  // the lock.
-  const int old = ::open(options_.install_as.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-  const bool ok = rename_into_place();
-  if (old >= 0) ::close(old);
-  if (!ok) return;
-  const size_t slash = options_.install_as.rfind('/');
-  const std::string directory = slash == std::string::npos ? "." : options_.install_as.substr(0, slash + 1);
-  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  // Some file systems cannot sync a directory; that is not an error.
-  const bool synced = fd >= 0 && (fsync(fd) == 0 || errno == EBADF || errno == EINVAL);
-  if (!synced) fail("fsync-directory");
-  if (fd >= 0) ::close(fd);
-}
-
-// Renames under the lock, so that an earlier abandon() always leaves the old file in place.
-bool FileWriter::rename_into_place() {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  if (abandoned_) return false;
-  if (::rename(options_.path.c_str(), options_.install_as.c_str()) == 0) return true;
-  error_ = {"rename", errno};
-  return false;
+  if (::close(fd_) != 0 && complete) fail("fclose");
 }
 
 }  // namespace kvasir

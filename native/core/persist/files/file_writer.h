@@ -36,9 +36,6 @@ class FileWriter {
     bool to_pipe = false;           // not a regular file: nothing to sync
     bool keep_cache = false;        // keep the data in the page cache, as it will be read soon
     std::vector<int> cpus;          // CPU affinity of the thread; empty: the owner's
-    // After the sync, the written file (`path`) is renamed to `install_as`. If that is empty, the owner does
-    // the rename.
-    std::string path, install_as;
     // The memory budget for waiting chunks, which are moved to a temporary file when it is exceeded; may be
     // nullptr.
     SnapshotMemory* memory = nullptr;
@@ -49,8 +46,7 @@ class FileWriter {
   FileWriter(int fd, Options options);
   // Abandons the file unless finish() was called. Joins the thread, so it may block on the disk.
   ~FileWriter();
-  // Cancels the write, even after finish(): the file is not installed unless that has already happened. The
-  // owner's resources are no longer used.
+  // Cancels the write, even after finish(). The owner's resources are no longer used.
   void abandon();
   FileWriter(const FileWriter&) = delete;
   FileWriter& operator=(const FileWriter&) = delete;
@@ -66,7 +62,7 @@ class FileWriter {
   void wait_for_room();
   // Ends the input: the file is synced and closed, then done() becomes true. Idempotent.
   void finish();
-  // Records the first error, after which nothing is written or renamed. Returns false.
+  // Records the first error, after which nothing is written. Returns false.
   bool fail(const char* operation, int number = errno);
   [[nodiscard]] bool compresses() const { return options_.compress; }
   [[nodiscard]] bool done() const { return done_.load(std::memory_order_acquire); }
@@ -89,8 +85,6 @@ class FileWriter {
   bool write_bytes(Slice bytes);
   bool write_back();
   void close_file();
-  void install();
-  bool rename_into_place();
 
   const Options options_;
   const size_t read_ahead_;

@@ -17,9 +17,6 @@
 
 namespace kvasir {
 
-// The AUX field in which a snapshot records the state of the AOF beside it (src/server/newest-data.ts).
-inline constexpr char kAofStateField[] = "kvasir-aof";
-
 // One item of an RDB, for copying it to another server.
 struct RdbRecord {
   enum class Kind : uint8_t {

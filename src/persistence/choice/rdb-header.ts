@@ -1,0 +1,46 @@
+/** The fields of an RDB file's header that tell its origin (docs/internals/formats.md). */
+import { randomBytes } from 'node:crypto';
+import { openAddon } from '../../native/addon.js';
+import type { HeaderField, ReplicationFields } from '../../native/rdb.js';
+
+/** The AOF beside a snapshot, when that began. */
+export interface AofAtSave {
+  /** It had the snapshot's data. */
+  readonly wasOn: boolean;
+  readonly seal: string;
+  readonly baseSeal: string;
+}
+
+export interface RdbHeader {
+  /** In Unix seconds; 0 if unknown. */
+  readonly began: number;
+  readonly isSalted: boolean;
+  readonly aofAtSave: AofAtSave | null;
+  readonly position: ReplicationFields | null;
+}
+
+const SALT = 'kvasir-salt';
+const AOF = 'kvasir-aof';
+
+/** The salt gives each snapshot a mark of its own, even two of the same data and second. */
+export function headerFields({ wasOn, seal, baseSeal }: AofAtSave): HeaderField[] {
+  return [
+    { name: SALT, value: randomBytes(8).toString('base64url') },
+    { name: AOF, value: `${wasOn ? 'yes' : 'no'} ${seal} ${baseSeal}` },
+  ];
+}
+
+export function readRdbHeader(path: string): RdbHeader {
+  const header = openAddon().readRdbHeader(path);
+  const fields = new Map(header.map(({ name, value }) => [name, value]));
+  const [state, seal = '', baseSeal = ''] = fields.get(AOF)?.split(' ') ?? [];
+  const replicationId = fields.get('repl-id');
+  const replicationOffset = Number(fields.get('repl-offset'));
+  const streamDb = Number(fields.get('repl-stream-db'));
+  return {
+    began: Number(fields.get('ctime')) || 0,
+    isSalted: fields.has(SALT),
+    aofAtSave: state === undefined ? null : { wasOn: state === 'yes', seal, baseSeal },
+    position: replicationId === undefined ? null : { replicationId, replicationOffset, streamDb },
+  };
+}

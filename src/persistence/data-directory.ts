@@ -1,0 +1,272 @@
+/**
+ * Chooses the data file that a start loads, and keeps the record true while either file is replaced
+ * (docs/internals/data-files.md).
+ *
+ * The line that will be true is added after those that match. The rename ends their match, so it alone commits, and they are
+ * dropped afterwards. A crash or power loss at any step therefore leaves a first matching line that names the newer file.
+ */
+import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
+import { toPath, toUtf8 } from '../base/bytes.js';
+import { errorCode, strerror } from '../base/errno.js';
+import { type FileSteps, runNow } from '../base/file-steps.js';
+import type { Log } from '../base/log.js';
+import { ServerError } from '../base/server-error.js';
+import { directorySyncSteps } from '../base/sync-directory.js';
+import { replaceSteps } from '../base/text-file.js';
+import type { Config } from '../config/config.js';
+import { openAddon } from '../native/addon.js';
+import type { ReplicationFields, SaveFailure } from '../native/rdb.js';
+import { type AofUse, keepsAof } from './choice/aof-setting.js';
+import { chooseDataFile, type DataFile, haveSameData } from './choice/choose.js';
+import {
+  aofDirectory,
+  type FoundAof,
+  findAof,
+  findSnapshot,
+  inAofDirectory,
+  manifestPath,
+  markOfSnapshot,
+  type Place,
+  placeOf,
+  readRecord,
+  recordName,
+  recordPath,
+  snapshotPath,
+} from './choice/facts.js';
+import { covers, formatRecord, type Line, matchingLines, NO_AOF, retired } from './choice/record.js';
+import { unixTime } from './effects.js';
+import { createLike } from './file-access.js';
+import { isWritable, sizeOf } from './file-contents.js';
+import type { AofMark } from './file-marks.js';
+import { replaceFile } from './replace-file.js';
+import { keepUnloaded, UNLOADED } from './unloaded-files.js';
+
+/** How the AOF stands to a snapshot that is about to be installed. */
+export type Coverage =
+  /** It has the snapshot's data on the disk. */
+  | 'complete'
+  /** It was off when the snapshot began. */
+  | 'off'
+  /** A write has failed. It has the snapshot's data once it grows again. */
+  | 'behind'
+  /** An fsync has failed. Only a new base restores it. */
+  | 'damaged';
+
+export type ChosenFile =
+  | { readonly file: 'snapshot' }
+  /** `position`: the replication position of its data, if the snapshot shows it. */
+  | { readonly file: 'aof'; readonly aof: FoundAof; readonly position: ReplicationFields | null };
+
+export class DataDirectory {
+  /** The snapshots that this process has installed. */
+  snapshots = 0;
+  #newest: DataFile = 'snapshot';
+  /** The file that a guess has passed over, until it is safe from being replaced. */
+  #unloaded: { readonly place: Place; readonly file: DataFile } | null = null;
+
+  readonly #firstName: string;
+
+  /** `holdsAof`: whether this server has locked the AOF in a directory. */
+  constructor(
+    private readonly config: Config,
+    private readonly log: Log,
+    readonly use: AofUse,
+    private readonly holdsAof: (dir: string) => boolean,
+  ) {
+    this.#firstName = config.str('dbfilename');
+  }
+
+  /** The file that the next start would load. */
+  get newest(): DataFile {
+    return this.#newest;
+  }
+
+  /** Changes no file. @throws ServerError if an operator has to choose. */
+  choose(vouched: DataFile | null): ChosenFile {
+    const place = placeOf(this.config);
+    const [record, snapshot, found] = [readRecord(place), findSnapshot(place), findAof(place)];
+    const aof = found && { ...found, isLocked: this.#isAofOfAnother(place) };
+    const choice = chooseDataFile({ snapshot, aof, record, setting: this.use.setting, vouched });
+    if (choice.kind === 'ambiguous') throw ambiguity(place);
+    this.#newest = choice.file;
+    if (choice.kind === 'guessed') this.passOver(choice.file === 'aof' ? 'snapshot' : 'aof');
+    if (choice.file === 'snapshot' || aof === null) return { file: 'snapshot' };
+    // Release 0.9.0 also calls the AOF on while a replica's lags behind a full sync.
+    const hasPosition = snapshot?.isSalted && haveSameData(snapshot, aof);
+    return { file: 'aof', aof, position: hasPosition ? snapshot.position : null };
+  }
+
+  /** The start loads the other file, although this one may have data that it lacks. */
+  passOver(file: DataFile): void {
+    const place = placeOf(this.config);
+    this.#newest = file === 'aof' ? 'snapshot' : 'aof';
+    this.#unloaded = { place, file };
+    const text =
+      `Loading ${nameOf(place, this.#newest)} and not ${nameOf(place, file)}, which may have other data. ` +
+      `It will be kept in ${UNLOADED}/, which you can delete once you have checked the data.`;
+    this.log.warning(toUtf8(text));
+  }
+
+  /** Renames the synced file `temporary` to the snapshot. Returns the failure, or null. */
+  *installSnapshot(place: Place, temporary: string, coverage: Coverage): FileSteps<SaveFailure | null> {
+    let operation = 'record';
+    try {
+      this.#keepUnloaded();
+      const isCopy = ![this.#firstName, this.config.str('dbfilename')].includes(place.dbfilename);
+      const aof = !isCopy && this.#isRecordOurs(place) ? findAof(place) : null;
+      const lines = aof === null ? [] : yield* linesAfterSave(aof, markOfSnapshot(temporary), coverage);
+      const failure = aof === null ? null : yield* this.#add(place, aof, lines);
+      if (failure !== null && (coverage === 'complete' || coverage === 'off')) return failure;
+      // The AOF's disk is failing, so only the snapshot can take the data. Its header tells a start so.
+      if (failure !== null) {
+        rmSync(toPath(recordPath(place)), { force: true });
+        yield* directorySyncSteps(toPath(aofDirectory(place)));
+      }
+      operation = 'rename';
+      replaceFile(toPath(temporary), toPath(snapshotPath(place)));
+      this.snapshots++;
+      this.#newest = coverage === 'complete' ? 'aof' : 'snapshot';
+      operation = 'fsync-directory';
+      yield* directorySyncSteps(toPath(place.dir));
+      if (aof !== null && failure === null) yield* this.#dropOthers(place, lines);
+      return null;
+    } catch (error) {
+      if (errorCode(error) === undefined) throw error;
+      return { operation, error: strerror(error) };
+    }
+  }
+
+  /**
+   * Runs `commit`, which makes a manifest with a new base durable. Returns false after a failure, which is logged.
+   * @param overtaken The mark of the new AOF, if the snapshot has later data.
+   */
+  installBase(place: Place, overtaken: AofMark | null, commit: () => boolean): boolean {
+    this.#keepUnloaded();
+    const lines = [overtaken === null ? covers(markOfSnapshot(snapshotPath(place))) : retired(overtaken)];
+    const failure = runNow(this.#add(place, findAof(place), lines));
+    if (failure !== null) this.log.warning(`Can't write the record ${recordName(place)}: ${failure.error}`);
+    if (failure !== null || !commit()) return false;
+    this.#newest = overtaken === null ? 'aof' : 'snapshot';
+    runNow(this.#dropOthers(place, lines));
+    return true;
+  }
+
+  /** The AOF has been loaded, or `dbfilename` has changed while it is on. After a failure, a start guesses. */
+  recordOpenAof(place: Place): void {
+    this.installBase(place, null, () => true);
+  }
+
+  /** `dbfilename` has left this name. A snapshot that was saved under it is a copy, which a server loads by itself. */
+  leave(place: Place): void {
+    if (place.dbfilename === this.#firstName || !this.#isRecordOurs(place)) return;
+    try {
+      rmSync(toPath(recordPath(place)), { force: true });
+    } catch (error) {
+      this.log.warning(`Can't remove the record ${recordName(place)}: ${strerror(error)}`);
+    }
+  }
+
+  *#add(place: Place, aof: FoundAof | null, lines: readonly Line[]): FileSteps<SaveFailure | null> {
+    const record = readRecord(place);
+    const recorded = record?.lines ?? [];
+    const [snapshot, mark] = [markOfSnapshot(snapshotPath(place)), aof?.mark ?? NO_AOF];
+    const matching = aof === null ? [] : matchingLines(recorded, snapshot, mark);
+    // After a guess, or beside no AOF yet, a new line could otherwise match before the rename.
+    const assumed = aof !== null && this.#newest === 'aof' ? covers(snapshot) : retired(mark);
+    const present = matching.length > 0 ? matching : matchingLines([assumed], snapshot, mark);
+    const isUnchanged = isDeepStrictEqual(recorded, lines) && isDeepStrictEqual(present, lines);
+    if (isUnchanged && record?.isImplied === this.#isImplied(place)) return null;
+    try {
+      // An earlier rename may not be durable yet, and the line from before it is about to go.
+      if (recorded.length > 1) yield* directorySyncSteps(toPath(aofDirectory(place)));
+      else mkdirSync(toPath(aofDirectory(place)), { recursive: true, mode: 0o750 });
+      yield* directorySyncSteps(toPath(place.dir));
+    } catch (error) {
+      // An operator may give the server the AOF directory but no right to read its parent.
+      if (errorCode(error) !== 'EACCES') return { operation: 'record', error: strerror(error) };
+    }
+    return yield* this.#write(place, [...present, ...lines], true);
+  }
+
+  /** The other lines no longer match, so neither a failure nor a power loss that brings them back does harm. */
+  *#dropOthers(place: Place, lines: readonly Line[]): FileSteps<void> {
+    if (!isDeepStrictEqual(readRecord(place)?.lines, lines)) yield* this.#write(place, lines, false);
+  }
+
+  *#write(place: Place, lines: readonly Line[], sync: boolean): FileSteps<SaveFailure | null> {
+    const temporary = inAofDirectory(place, `temp-${recordName(place)}.new`);
+    createLike(toPath(temporary), toPath(manifestPath(place)));
+    const text = formatRecord({ date: unixTime(), isImplied: this.#isImplied(place), lines });
+    const failure = yield* replaceSteps(recordPath(place), text, { temporary, sync });
+    return failure && { operation: 'record', error: failure.reason };
+  }
+
+  /** A server that has started without an AOF leaves that to the AOF's owner. */
+  #isImplied(place: Place): boolean {
+    return keepsAof(this.use.setting) ? this.use.followsSnapshot : (readRecord(place)?.isImplied ?? false);
+  }
+
+  #isAofOfAnother(place: Place): boolean {
+    return !this.holdsAof(place.dir) && openAddon().isLocked(aofDirectory(place), place.appendfilename);
+  }
+
+  /** False for the AOF of a running server, or of another account. */
+  #isRecordOurs(place: Place): boolean {
+    const directory = aofDirectory(place);
+    return (isWritable(directory) || sizeOf(directory) === undefined) && !this.#isAofOfAnother(place);
+  }
+
+  #keepUnloaded(): void {
+    if (this.#unloaded === null) return;
+    const { place, file } = this.#unloaded;
+    this.#unloaded = null;
+    const paths =
+      file === 'aof' ? [manifestPath(place), ...(findAof(place)?.paths ?? [])] : [snapshotPath(place)];
+    keepUnloaded(place.dir, paths, this.log);
+  }
+}
+
+function* linesAfterSave(aof: FoundAof, snapshot: string, coverage: Coverage): FileSteps<Line[]> {
+  const ofAnyLength = retired({ ...aof.mark, length: Infinity });
+  switch (coverage) {
+    case 'complete':
+      return [covers(snapshot)];
+    case 'behind':
+      return [retired(aof.mark), covers(snapshot)];
+    case 'damaged':
+      return [ofAnyLength];
+    case 'off':
+      // A crash may have left writes that a power loss would take out of the mark.
+      return [(yield* syncLast(aof.paths)) ? retired(aof.mark) : ofAnyLength];
+  }
+}
+
+/** Only the last two files of an AOF can have unsynced writes. */
+function* syncLast(paths: readonly string[]): FileSteps<boolean> {
+  try {
+    for (const path of paths.slice(-2)) {
+      const fd = openSync(toPath(path), 'r');
+      try {
+        yield { fd, dataOnly: true };
+      } finally {
+        closeSync(fd);
+      }
+    }
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function nameOf(place: Place, file: DataFile): string {
+  return file === 'aof' ? `${place.appenddirname}/${place.appendfilename}*` : place.dbfilename;
+}
+
+function ambiguity(place: Place): ServerError {
+  const [snapshot, aof] = [nameOf(place, 'snapshot'), nameOf(place, 'aof')];
+  const text =
+    `In ${place.dir}, ${snapshot} or the AOF has been replaced since this server wrote them, and both have data. ` +
+    `To start from ${snapshot}, move ${aof} away. To start from the AOF, move ${snapshot} away.`;
+  return new ServerError('ERR_KVASIR_CONFIG', toUtf8(text));
+}

@@ -1,0 +1,74 @@
+/** Identifies data files by their contents, so that a copied or moved directory is still recognised. */
+
+import { createHash } from 'node:crypto';
+import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
+import { errorCode } from '../base/errno.js';
+
+export interface AofPaths {
+  readonly base: Buffer | null;
+  /** The base's sequence number. */
+  readonly sequence: number;
+  readonly increments: readonly Buffer[];
+}
+
+export interface AofMark {
+  /** The sequence number and the seal of the base. */
+  readonly id: string;
+  /** The size of the increments. */
+  readonly length: number;
+}
+
+/** An RDB file has its time of creation at the start, and its checksum at the end. */
+const SAMPLE_BYTES = 4096;
+
+/** A negative `start` counts from the end. */
+function readPart(path: Buffer, start: number, length: number): Buffer {
+  const fd = openSync(path, 'r');
+  try {
+    const { size } = fstatSync(fd);
+    const bytes = Buffer.allocUnsafe(Math.min(length, size));
+    return bytes.subarray(
+      0,
+      readSync(fd, bytes, 0, bytes.length, start < 0 ? Math.max(0, size + start) : start),
+    );
+  } finally {
+    closeSync(fd);
+  }
+}
+
+export const lengthOf = (path: Buffer): number => statSync(path).size;
+export const tailOf = (path: Buffer, length: number): Buffer => readPart(path, -length, length);
+
+/** Null if a file cannot be read, as after its directory was renamed. */
+export function unlessUnreadable<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch (error) {
+    if (errorCode(error) === undefined) throw error;
+    return null;
+  }
+}
+
+/** The hash of the size and both ends of each file that is not empty. */
+export function sealOf(paths: readonly Buffer[]): string | null {
+  return unlessUnreadable(() => {
+    const hash = createHash('sha256');
+    for (const path of paths.filter(lengthOf))
+      hash
+        .update(`${lengthOf(path)} `)
+        .update(readPart(path, 0, SAMPLE_BYTES))
+        .update(tailOf(path, SAMPLE_BYTES));
+    return hash.digest('hex').slice(0, 32);
+  });
+}
+
+export const filesOf = ({ base, increments }: AofPaths): Buffer[] => [
+  ...(base === null ? [] : [base]),
+  ...increments,
+];
+
+export function markOfAof(paths: AofPaths): AofMark | null {
+  const seal = sealOf(paths.base === null ? [] : [paths.base]);
+  const length = unlessUnreadable(() => paths.increments.reduce((sum, path) => sum + lengthOf(path), 0));
+  return seal === null || length === null ? null : { id: `${paths.sequence}-${seal}`, length };
+}
