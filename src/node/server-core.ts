@@ -3,7 +3,7 @@
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
-import { filesOf, sealOf } from '../persistence/file-marks.js';
+import { filesOf, sealOf, unlessUnreadable } from '../persistence/file-marks.js';
 import type { Rdb } from '../persistence/rdb.js';
 import { newId } from '../replication/history.js';
 import type { Replication } from '../replication/replication.js';
@@ -34,6 +34,8 @@ export function flushData({
   rdb.flushed();
 }
 
+const sealIfReadable = (paths: readonly Buffer[]): string | null => unlessUnreadable(() => sealOf(paths));
+
 function loadedFile({ aof, config, native, rdb, replication }: CoreDependencies): LoadedFile | null {
   const common = { hasKeys: native.cluster.hasKeys(), hasPlainTail: false, isSyncFile: false, resume: null };
   if (aof.foundAtStart) {
@@ -42,7 +44,7 @@ function loadedFile({ aof, config, native, rdb, replication }: CoreDependencies)
     return {
       ...common,
       mark: aofMarkOf(paths) ?? { format: 'aof', id: '', length: 0 },
-      seal: sealOf(filesOf(paths)) ?? '',
+      seal: sealIfReadable(filesOf(paths)) ?? '',
       offset: Math.max(0, offset),
       hasPlainTail: !aof.wasTornAtStart && hasPlainTail(paths, offset),
     };
@@ -53,7 +55,7 @@ function loadedFile({ aof, config, native, rdb, replication }: CoreDependencies)
   return {
     ...common,
     mark: rdbMark(id),
-    seal: sealOf([rdb.path]) ?? '',
+    seal: sealIfReadable([rdb.path]) ?? '',
     offset: resume?.offset ?? 0,
     resume,
     isSyncFile: resume !== null && replication.following && config.value('save').length === 0,
@@ -93,7 +95,7 @@ export function serverCore(deps: CoreDependencies, pauseWrites: (paused: boolean
     aofMark: () => (aof.paths !== null || aof.isNewest ? aofMarkOf(aof.listedPaths) : null),
     finalSeal: () => {
       const file = dataFiles.completeFile;
-      return file && sealOf(file === 'aof' ? filesOf(aof.listedPaths) : [rdb.path]);
+      return file && sealIfReadable(file === 'aof' ? filesOf(aof.listedPaths) : [rdb.path]);
     },
 
     newId,

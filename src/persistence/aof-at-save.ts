@@ -8,6 +8,7 @@ import type { HeaderField } from '../native/rdb.js';
 import { findAof, type Place } from './choice/facts.js';
 import { headerFields } from './choice/rdb-header.js';
 import type { Coverage } from './data-directory.js';
+import { unlessUnreadable } from './file-marks.js';
 
 const POLL_MS = 2;
 
@@ -22,7 +23,7 @@ export class AofAtSave {
   constructor(place: Place, writer: AofBinding | null) {
     this.#source = writer ?? 'off';
     writer?.startSync();
-    const { seal = 'none', baseSeal = 'none' } = findAof(place) ?? {};
+    const { seal = 'none', baseSeal = 'none' } = unlessUnreadable(() => findAof(place)) ?? {};
     this.header = headerFields({ wasOn: writer?.state().error === 0, seal, baseSeal });
   }
 

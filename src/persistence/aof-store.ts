@@ -14,11 +14,10 @@ import { closeUnused } from '../native/descriptors.js';
 import { AofFatal, AofFiles } from './aof-files.js';
 import { Manifest } from './aof-manifest.js';
 import { findAof, type Place, placeOf } from './choice/facts.js';
-import { NO_AOF } from './choice/record.js';
 import type { DataDirectory } from './data-directory.js';
 import { createLike } from './file-access.js';
 import { sizeOf } from './file-contents.js';
-import { type AofPaths, markOfAof } from './file-marks.js';
+import { type AofPaths, unlessUnreadable } from './file-marks.js';
 import type { AofMode } from './rewrite-schedule.js';
 import { holdTemporaryFile } from './temporary-files.js';
 
@@ -230,7 +229,9 @@ export class AofStore {
   upgrade(): void {
     const { files } = this;
     const name = this.#name;
-    if (findAof(this.#place)?.paths[0] !== files.absolute(name).toString('latin1')) return;
+    if (!files.singleFileExists) return;
+    const found = unlessUnreadable(() => findAof(this.#place));
+    if (found?.paths[0] !== files.absolute(name).toString('latin1')) return;
     if (!this.#commit(Manifest.upgraded(name))) throw new AofFatal();
     const directory = this.#config.str('appenddirname');
     const error = files.rename(name, files.inside(name));
@@ -385,7 +386,7 @@ export class AofStore {
     // Only the increment has the later writes of that snapshot.
     if (isOvertaken && mode !== 'off' && !this.#native.aof.sync()) return false;
     const paths = { base: files.absolute(temporary), sequence: manifest.baseSeq, increments: [] };
-    const overtaken = isOvertaken && mode === 'off' ? (markOfAof(paths) ?? NO_AOF) : null;
+    const overtaken = isOvertaken && mode === 'off' ? paths : null;
     const isInstalled = this.#directory.installBase(this.#place, overtaken, () => {
       const moved = moves.every(({ kind, from, name }) => this.#moveIn(kind, from, name));
       if (moved && this.#commit(manifest)) return true;

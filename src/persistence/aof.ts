@@ -27,7 +27,7 @@ import { type AofObserver, AofStore, type BaseFormat, type BaseWatcher } from '.
 import { aofDirectory, type FoundAof, placeOf } from './choice/facts.js';
 import type { DataDirectory } from './data-directory.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status } from './effects.js';
-import { isWritable } from './file-contents.js';
+import { isForbidden } from './file-contents.js';
 import type { AofPaths } from './file-marks.js';
 import {
   INITIAL,
@@ -219,7 +219,7 @@ export class AppendOnlyFile {
     const claim = this.#store.claim();
     if (claim === 'busy')
       throw new ServerError('ERR_KVASIR_LOAD', 'The append-only file is in use by another server.');
-    if (this.#isOptional && (claim === 'failed' || !isWritable(aofDirectory(placeOf(this.#deps.config)))))
+    if (this.#isOptional && (claim === 'failed' || isForbidden(aofDirectory(placeOf(this.#deps.config)))))
       this.#goWithout();
     else if (claim === 'failed') throw new AofFatal();
   }
@@ -472,7 +472,9 @@ export class AppendOnlyFile {
     const stopped = () => !this.#closed && config.bool('appendonly') && this.#state.mode === 'off';
     // A rewrite that BGREWRITEAOF started meanwhile may have the old data. Enabling the AOF cancels that
     // rewrite.
-    const adoptable = rdb !== null && config.bool('aof-use-rdb-preamble') && !this.#state.rewriting;
+    // A running save has found the AOF off, and would retire it.
+    const adoptable =
+      rdb !== null && config.bool('aof-use-rdb-preamble') && !this.#state.rewriting && !this.#deps.saving();
     if (stopped() && adoptable && this.#claim() && this.#store.adoptRdb(rdb)) {
       this.#step({ type: 'base-adopted' });
       this.#store.deleteHistory();

@@ -29,6 +29,7 @@ import {
   markOfSnapshot,
   type Place,
   placeOf,
+  readAtStart,
   readRecord,
   recordName,
   recordPath,
@@ -37,8 +38,8 @@ import {
 import { covers, formatRecord, type Line, matchingLines, NO_AOF, retired } from './choice/record.js';
 import { unixTime } from './effects.js';
 import { createLike } from './file-access.js';
-import { isWritable, sizeOf } from './file-contents.js';
-import type { AofMark } from './file-marks.js';
+import { isForbidden } from './file-contents.js';
+import { type AofPaths, markOfAof } from './file-marks.js';
 import { replaceFile } from './replace-file.js';
 import { keepUnloaded, UNLOADED } from './unloaded-files.js';
 
@@ -85,7 +86,10 @@ export class DataDirectory {
   /** Changes no file. @throws ServerError if an operator has to choose. */
   choose(vouched: DataFile | null): ChosenFile {
     const place = placeOf(this.config);
-    const [record, snapshot, found] = [readRecord(place), findSnapshot(place), findAof(place)];
+    const [record, snapshot, found] = readAtStart(
+      place,
+      () => [readRecord(place), findSnapshot(place), findAof(place)] as const,
+    );
     const aof = found && { ...found, isLocked: this.#isAofOfAnother(place) };
     const choice = chooseDataFile({ snapshot, aof, record, setting: this.use.setting, vouched });
     if (choice.kind === 'ambiguous') throw ambiguity(place);
@@ -116,37 +120,37 @@ export class DataDirectory {
       const isCopy = ![this.#firstName, this.config.str('dbfilename')].includes(place.dbfilename);
       const aof = !isCopy && this.#isRecordOurs(place) ? findAof(place) : null;
       const lines = aof === null ? [] : yield* linesAfterSave(aof, markOfSnapshot(temporary), coverage);
-      const failure = aof === null ? null : yield* this.#add(place, aof, lines);
-      if (failure !== null && (coverage === 'complete' || coverage === 'off')) return failure;
-      // The AOF's disk is failing, so only the snapshot can take the data. Its header tells a start so.
-      if (failure !== null) {
-        rmSync(toPath(recordPath(place)), { force: true });
-        yield* directorySyncSteps(toPath(aofDirectory(place)));
-      }
+      const isRecorded = aof !== null && (yield* this.#addForSave(place, aof, lines, coverage));
       operation = 'rename';
       replaceFile(toPath(temporary), toPath(snapshotPath(place)));
       this.snapshots++;
       this.#newest = coverage === 'complete' ? 'aof' : 'snapshot';
       operation = 'fsync-directory';
       yield* directorySyncSteps(toPath(place.dir));
-      if (aof !== null && failure === null) yield* this.#dropOthers(place, lines);
+      if (isRecorded) yield* this.#dropOthers(place, lines);
       return null;
     } catch (error) {
-      if (errorCode(error) === undefined) throw error;
-      return { operation, error: strerror(error) };
+      return { operation, error: reasonOf(error) };
     }
   }
 
   /**
    * Runs `commit`, which makes a manifest with a new base durable. Returns false after a failure, which is logged.
-   * @param overtaken The mark of the new AOF, if the snapshot has later data.
+   * @param overtaken The new AOF, if the snapshot has later data.
    */
-  installBase(place: Place, overtaken: AofMark | null, commit: () => boolean): boolean {
-    this.#keepUnloaded();
-    const lines = [overtaken === null ? covers(markOfSnapshot(snapshotPath(place))) : retired(overtaken)];
-    const failure = runNow(this.#add(place, findAof(place), lines));
-    if (failure !== null) this.log.warning(`Can't write the record ${recordName(place)}: ${failure.error}`);
-    if (failure !== null || !commit()) return false;
+  installBase(place: Place, overtaken: AofPaths | null, commit: () => boolean): boolean {
+    let lines: Line[];
+    try {
+      this.#keepUnloaded();
+      lines = [
+        overtaken === null ? covers(markOfSnapshot(snapshotPath(place))) : retired(markOfAof(overtaken)),
+      ];
+      runNow(this.#add(place, findAof(place), lines));
+    } catch (error) {
+      this.log.warning(`Can't write the record ${recordName(place)}: ${reasonOf(error)}`);
+      return false;
+    }
+    if (!commit()) return false;
     this.#newest = overtaken === null ? 'aof' : 'snapshot';
     runNow(this.#dropOthers(place, lines));
     return true;
@@ -167,7 +171,21 @@ export class DataDirectory {
     }
   }
 
-  *#add(place: Place, aof: FoundAof | null, lines: readonly Line[]): FileSteps<SaveFailure | null> {
+  /** Returns false if it has removed the record instead. */
+  *#addForSave(place: Place, aof: FoundAof, lines: readonly Line[], coverage: Coverage): FileSteps<boolean> {
+    try {
+      yield* this.#add(place, aof, lines);
+      return true;
+    } catch (error) {
+      if (coverage === 'complete' || coverage === 'off') throw error;
+      // The AOF's disk is failing, so only the snapshot can take the data. Its header tells a start so.
+      rmSync(toPath(recordPath(place)), { force: true });
+      yield* directorySyncSteps(toPath(aofDirectory(place)));
+      return false;
+    }
+  }
+
+  *#add(place: Place, aof: FoundAof | null, lines: readonly Line[]): FileSteps<void> {
     const record = readRecord(place);
     const recorded = record?.lines ?? [];
     const [snapshot, mark] = [markOfSnapshot(snapshotPath(place)), aof?.mark ?? NO_AOF];
@@ -176,7 +194,7 @@ export class DataDirectory {
     const assumed = aof !== null && this.#newest === 'aof' ? covers(snapshot) : retired(mark);
     const present = matching.length > 0 ? matching : matchingLines([assumed], snapshot, mark);
     const isUnchanged = isDeepStrictEqual(recorded, lines) && isDeepStrictEqual(present, lines);
-    if (isUnchanged && record?.isImplied === this.#isImplied(place)) return null;
+    if (isUnchanged && record?.isImplied === this.#isImplied(place)) return;
     try {
       // An earlier rename may not be durable yet, and the line from before it is about to go.
       if (recorded.length > 1) yield* directorySyncSteps(toPath(aofDirectory(place)));
@@ -184,22 +202,26 @@ export class DataDirectory {
       yield* directorySyncSteps(toPath(place.dir));
     } catch (error) {
       // An operator may give the server the AOF directory but no right to read its parent.
-      if (errorCode(error) !== 'EACCES') return { operation: 'record', error: strerror(error) };
+      if (errorCode(error) !== 'EACCES') throw error;
     }
-    return yield* this.#write(place, [...present, ...lines], true);
+    yield* this.#write(place, [...present, ...lines], true);
   }
 
   /** The other lines no longer match, so neither a failure nor a power loss that brings them back does harm. */
   *#dropOthers(place: Place, lines: readonly Line[]): FileSteps<void> {
-    if (!isDeepStrictEqual(readRecord(place)?.lines, lines)) yield* this.#write(place, lines, false);
+    try {
+      if (!isDeepStrictEqual(readRecord(place)?.lines, lines)) yield* this.#write(place, lines, false);
+    } catch (error) {
+      this.log.verbose(`Can't shorten the record ${recordName(place)}: ${reasonOf(error)}`);
+    }
   }
 
-  *#write(place: Place, lines: readonly Line[], sync: boolean): FileSteps<SaveFailure | null> {
+  *#write(place: Place, lines: readonly Line[], sync: boolean): FileSteps<void> {
     const temporary = inAofDirectory(place, `temp-${recordName(place)}.new`);
     createLike(toPath(temporary), toPath(manifestPath(place)));
     const text = formatRecord({ date: unixTime(), isImplied: this.#isImplied(place), lines });
     const failure = yield* replaceSteps(recordPath(place), text, { temporary, sync });
-    return failure && { operation: 'record', error: failure.reason };
+    if (failure !== null) throw new WriteError(failure.reason);
   }
 
   /** A server that has started without an AOF leaves that to the AOF's owner. */
@@ -214,17 +236,26 @@ export class DataDirectory {
   /** False for the AOF of a running server, or of another account. */
   #isRecordOurs(place: Place): boolean {
     const directory = aofDirectory(place);
-    return (isWritable(directory) || sizeOf(directory) === undefined) && !this.#isAofOfAnother(place);
+    return this.holdsAof(place.dir) || (!isForbidden(directory) && !this.#isAofOfAnother(place));
   }
 
   #keepUnloaded(): void {
     if (this.#unloaded === null) return;
     const { place, file } = this.#unloaded;
-    this.#unloaded = null;
     const paths =
       file === 'aof' ? [manifestPath(place), ...(findAof(place)?.paths ?? [])] : [snapshotPath(place)];
     keepUnloaded(place.dir, paths, this.log);
+    this.#unloaded = null;
   }
+}
+
+class WriteError extends Error {}
+
+/** The text of a file error. Any other is thrown again. */
+function reasonOf(error: unknown): string {
+  if (error instanceof WriteError) return error.message;
+  if (errorCode(error) === undefined) throw error;
+  return strerror(error);
 }
 
 function* linesAfterSave(aof: FoundAof, snapshot: string, coverage: Coverage): FileSteps<Line[]> {

@@ -1,14 +1,14 @@
 /** Tells whether a data file or directory holds anything, without loading it. */
 import { accessSync, constants, readdirSync, statSync } from 'node:fs';
 import { toPath } from '../base/bytes.js';
+import { errorCode } from '../base/errno.js';
 import { openAddon } from '../native/addon.js';
 
 /** An RDB file without keys and functions is far smaller. */
 const MAX_EMPTY_RDB_BYTES = 4096;
 
-/** False for a missing or empty file, and for an RDB file without keys and functions. */
-export function hasData(path: string): boolean {
-  const size = sizeOf(path) ?? 0;
+/** False for an empty file, and for an RDB file without keys and functions. */
+export function hasData(path: string, size: number): boolean {
   if (size === 0 || size > MAX_EMPTY_RDB_BYTES) return size > 0;
   const found = openAddon().checkRdb(path, false);
   return found?.verdict !== 'sound' || found.keys + found.functions > 0;
@@ -31,12 +31,12 @@ export function namesIn(directory: string): string[] {
   }
 }
 
-/** Whether this process may create files in the directory. */
-export function isWritable(directory: string): boolean {
+/** Whether the directory exists, and this process may not create files in it. */
+export function isForbidden(directory: string): boolean {
   try {
     accessSync(toPath(directory), constants.W_OK | constants.X_OK);
-    return true;
-  } catch {
     return false;
+  } catch (error) {
+    return ['EACCES', 'EPERM', 'EROFS'].includes(errorCode(error) ?? '');
   }
 }

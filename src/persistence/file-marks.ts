@@ -1,4 +1,4 @@
-/** Identifies data files by their contents, so that a copied or moved directory is still recognised. */
+/** Identifies data files by their contents, so that a copied or moved directory is still recognised. File errors are thrown. */
 
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
@@ -39,6 +39,27 @@ function readPart(path: Buffer, start: number, length: number): Buffer {
 export const lengthOf = (path: Buffer): number => statSync(path).size;
 export const tailOf = (path: Buffer, length: number): Buffer => readPart(path, -length, length);
 
+/** The hash of the size and both ends of each file that is not empty. */
+export function sealOf(paths: readonly Buffer[]): string {
+  const hash = createHash('sha256');
+  for (const path of paths.filter(lengthOf))
+    hash
+      .update(`${lengthOf(path)} `)
+      .update(readPart(path, 0, SAMPLE_BYTES))
+      .update(tailOf(path, SAMPLE_BYTES));
+  return hash.digest('hex').slice(0, 32);
+}
+
+export const filesOf = ({ base, increments }: AofPaths): Buffer[] => [
+  ...(base === null ? [] : [base]),
+  ...increments,
+];
+
+export function markOfAof({ base, sequence, increments }: AofPaths): AofMark {
+  const length = increments.reduce((sum, path) => sum + lengthOf(path), 0);
+  return { id: `${sequence}-${sealOf(base === null ? [] : [base])}`, length };
+}
+
 /** Null if a file cannot be read, as after its directory was renamed. */
 export function unlessUnreadable<T>(read: () => T): T | null {
   try {
@@ -47,28 +68,4 @@ export function unlessUnreadable<T>(read: () => T): T | null {
     if (errorCode(error) === undefined) throw error;
     return null;
   }
-}
-
-/** The hash of the size and both ends of each file that is not empty. */
-export function sealOf(paths: readonly Buffer[]): string | null {
-  return unlessUnreadable(() => {
-    const hash = createHash('sha256');
-    for (const path of paths.filter(lengthOf))
-      hash
-        .update(`${lengthOf(path)} `)
-        .update(readPart(path, 0, SAMPLE_BYTES))
-        .update(tailOf(path, SAMPLE_BYTES));
-    return hash.digest('hex').slice(0, 32);
-  });
-}
-
-export const filesOf = ({ base, increments }: AofPaths): Buffer[] => [
-  ...(base === null ? [] : [base]),
-  ...increments,
-];
-
-export function markOfAof(paths: AofPaths): AofMark | null {
-  const seal = sealOf(paths.base === null ? [] : [paths.base]);
-  const length = unlessUnreadable(() => paths.increments.reduce((sum, path) => sum + lengthOf(path), 0));
-  return seal === null || length === null ? null : { id: `${paths.sequence}-${seal}`, length };
 }

@@ -7,7 +7,7 @@ import type { FileMark } from './copy.js';
 const MAX_TORN_BYTES = 16 * 2 ** 20;
 
 export function aofMarkOf(paths: AofPaths): FileMark | null {
-  const mark = markOfAof(paths);
+  const mark = unlessUnreadable(() => markOfAof(paths));
   return mark && { format: 'aof', ...mark };
 }
 

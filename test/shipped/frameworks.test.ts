@@ -125,5 +125,5 @@ test("Next.js's routes and pages share the guide's server, and are refused one e
   await buildAndServe('--turbopack', port);
   const read = async (path: string) => (await fetch(`http://127.0.0.1:${port}/${path}`)).text();
   expect(await read('route')).toBe('shared 1, own 1');
-  expect(await read('shown')).toMatch(/shared 2, own .*Another embedded server.*globalThis/);
+  expect(await read('shown')).toMatch(/shared 2, own .*Another server saves.*globalThis/);
 });

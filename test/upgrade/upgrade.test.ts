@@ -7,7 +7,8 @@ import { LISTS, type Node, type Options, ReleaseCluster } from './release-cluste
 
 const DURABLE = ['--durable-replication', 'yes'];
 const AOF = ['--appendonly', 'yes'];
-const RDB = ['--save', '3600 1'];
+const SAVE = ['--save', '3600 1'];
+const RDB = [...SAVE, '--appendonly', 'no'];
 const PASSWORD = ['--cluster-bus-password', 'a password for the bus'];
 const TLS = new Certificates();
 const MODULE_WRITES = [
@@ -153,6 +154,7 @@ describe('a durable cluster stopped as a whole', () => {
     ['with an AOF', 'SIGTERM', [AOF, AOF]],
     ['with an AOF', 'SIGKILL', [AOF, AOF]],
     ['with an RDB file', 'SIGTERM', [RDB, RDB]],
+    ['with an RDB file, which then gets an AOF by default', 'SIGTERM', [SAVE, SAVE]],
   ])('%s, by %s', async (_, signal, members) => {
     const cluster = await durableCluster(3, ...members);
     await restartAll(cluster, signal);

@@ -1,8 +1,15 @@
 /** Whether a server has an AOF, and under which name, if its configuration does not say. */
 import type { Config } from '../../config/config.js';
-import { namesIn } from '../file-contents.js';
 import type { AofSetting } from './choose.js';
-import { aofDirectory, findAof, type Place, placeOf, readRecord, snapshotPath } from './facts.js';
+import {
+  findAof,
+  namesInAofDirectory,
+  type Place,
+  placeOf,
+  readAtStart,
+  readRecord,
+  snapshotPath,
+} from './facts.js';
 import { readRdbHeader } from './rdb-header.js';
 
 export type ServerKind = 'standalone' | 'container' | 'embedded';
@@ -33,8 +40,13 @@ export function configureAof(config: Config, kind: ServerKind): AofUse {
     // CONFIG REWRITE records it, so that a later change of `save` does not turn the AOF off.
     config.presets.add('appendonly');
   }
-  if (config.directory.scratch === null && !config.wasLoaded('appendfilename'))
-    config.assign('appendfilename', chooseAofName(placeOf(config), setting, kind));
+  if (config.directory.scratch === null && !config.wasLoaded('appendfilename')) {
+    const place = placeOf(config);
+    config.assign(
+      'appendfilename',
+      readAtStart(place, () => chooseAofName(place, setting, kind)),
+    );
+  }
   return {
     setting,
     followsSnapshot: setting === 'default' || (setting === 'implied' && kind === 'embedded'),
@@ -46,7 +58,7 @@ function chooseAofName(place: Place, setting: AofSetting, kind: ServerKind): str
   const { dbfilename } = place;
   const own = `${dbfilename}.aof`;
   const find = (appendfilename: string) => findAof({ ...place, appendfilename });
-  const names = namesIn(aofDirectory(place));
+  const names = namesInAofDirectory(place);
   const suffix = `.${dbfilename}.order`;
   const paired = names.filter((name) => name.endsWith(suffix)).map((name) => name.slice(0, -suffix.length));
   // Servers with `appendonly yes` may differ only in `appendfilename`.

@@ -1,13 +1,18 @@
-/** Reads what a directory shows of its data files, without loading them. Names and paths are latin1 bytes. */
+/**
+ * Reads what a directory shows of its data files, without loading them. Names and paths are latin1 bytes.
+ *
+ * A missing or forbidden file is a fact. Any other file error is thrown, because a wrong fact could lose data.
+ */
 import { createHash } from 'node:crypto';
-import { readFileSync, statSync } from 'node:fs';
-import { toPath } from '../../base/bytes.js';
-import { errorCode } from '../../base/errno.js';
+import { readdirSync, readFileSync, type Stats, statSync } from 'node:fs';
+import { toPath, toUtf8 } from '../../base/bytes.js';
+import { errorCode, strerror } from '../../base/errno.js';
+import { ServerError } from '../../base/server-error.js';
 import { readTextFile } from '../../base/text-file.js';
 import type { Config } from '../../config/config.js';
 import { joinPath } from '../../config/directory.js';
 import { isAofPart, Manifest, ManifestError } from '../aof-manifest.js';
-import { hasData, namesIn, sizeOf } from '../file-contents.js';
+import { hasData } from '../file-contents.js';
 import { markOfAof, sealOf } from '../file-marks.js';
 import type { AofFacts, SnapshotFacts } from './choose.js';
 import { type RdbHeader, readRdbHeader } from './rdb-header.js';
@@ -51,57 +56,86 @@ export function recordName({ appendfilename, dbfilename }: Omit<Place, 'dir'>): 
 
 export const recordPath = (place: Place): string => inAofDirectory(place, recordName(place));
 
-const isMissing = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes(errorCode(error) ?? '');
+const FORBIDDEN = Symbol('forbidden');
 
-/** A record that cannot be read has no lines. */
-export function readRecord(place: Place): OrderRecord | null {
+/** Null if a file is missing. */
+function probe<T>(read: () => T): T | null | typeof FORBIDDEN {
   try {
-    return parseRecord(readTextFile(recordPath(place)));
+    return read();
   } catch (error) {
-    return isMissing(error) ? null : parseRecord('');
+    const code = errorCode(error);
+    if (code === 'ENOENT' || code === 'ENOTDIR') return null;
+    if (code === 'EACCES' || code === 'EPERM' || code === 'EISDIR') return FORBIDDEN;
+    throw error;
   }
 }
 
-export function markOfSnapshot(path: string): string {
-  return sizeOf(path) === undefined ? NO_SNAPSHOT : (sealOf([toPath(path)]) ?? 'unreadable');
+function ifReadable<T>(read: () => T): T | null {
+  const result = probe(read);
+  return result === FORBIDDEN ? null : result;
 }
 
-function writtenAt(paths: readonly string[]): number {
-  const times = paths.map((path) => (sizeOf(path) === undefined ? 0 : statSync(toPath(path)).mtimeMs));
-  return Math.max(0, ...times) / 1000;
+const statOf = (path: string): Stats | null => ifReadable(() => statSync(toPath(path)));
+const holdsData = (path: string): boolean => hasData(path, statOf(path)?.size ?? 0);
+
+const writtenAt = (paths: readonly string[]): number =>
+  Math.max(0, ...paths.map((path) => statOf(path)?.mtimeMs ?? 0)) / 1000;
+
+export const namesInAofDirectory = (place: Place): string[] =>
+  ifReadable(() => readdirSync(toPath(aofDirectory(place)), 'latin1')) ?? [];
+
+/** A forbidden record has no lines. */
+export function readRecord(place: Place): OrderRecord | null {
+  const text = probe(() => readTextFile(recordPath(place)));
+  return text === null ? null : parseRecord(text === FORBIDDEN ? '' : text);
+}
+
+export function markOfSnapshot(path: string): string {
+  const seal = probe(() => sealOf([toPath(path)]));
+  return seal === FORBIDDEN ? 'forbidden' : (seal ?? NO_SNAPSHOT);
 }
 
 export function findSnapshot(place: Place): (SnapshotFacts & RdbHeader) | null {
   const path = snapshotPath(place);
   const mark = markOfSnapshot(path);
   if (mark === NO_SNAPSHOT) return null;
-  return { ...readRdbHeader(path), mark, hasData: hasData(path), written: writtenAt([path]) };
+  return { ...readRdbHeader(path), mark, hasData: holdsData(path), written: writtenAt([path]) };
 }
 
 export function findAof(place: Place): FoundAof | null {
   const { appendfilename } = place;
-  const single = joinPath(place.dir, appendfilename);
-  const singleSize = sizeOf(single);
-  const findSingle = () => describeAof(Manifest.upgraded(appendfilename), [single]);
-  let manifest: Manifest;
-  try {
-    manifest = Manifest.parse(readFileSync(toPath(manifestPath(place)), 'latin1'));
-  } catch (error) {
-    if (!(error instanceof ManifestError) && errorCode(error) === undefined) throw error;
-    if (isMissing(error) && singleSize !== undefined) return findSingle();
-    const parts = namesIn(aofDirectory(place)).filter((name) => isAofPart(appendfilename, name));
-    if (isMissing(error) && !parts.some((name) => hasData(inAofDirectory(place, name)))) return null;
-    const first = isMissing(error) ? Manifest.ofFirstParts(appendfilename, parts) : null;
-    const paths = (first?.files.map(({ name }) => name) ?? parts).map((name) => inAofDirectory(place, name));
-    return { ...describeAof(first, paths), mark: NO_AOF };
+  const pathsOf = (names: readonly string[]) => names.map((name) => inAofDirectory(place, name));
+  const describe = (manifest: Manifest) =>
+    describeAof(manifest, pathsOf(manifest.files.map(({ name }) => name)));
+  const singlePath = joinPath(place.dir, appendfilename);
+  const single = statOf(singlePath)?.isFile()
+    ? describeAof(Manifest.upgraded(appendfilename), [singlePath])
+    : null;
+  const manifest = readManifest(place);
+  if (manifest instanceof Manifest) {
+    const listed = manifest.isEmpty ? null : describe(manifest);
+    // The manifest is written before the single file moves into the directory.
+    const isMoving = manifest.files.at(-1)?.name === appendfilename && listed?.isDamaged;
+    return listed === null || isMoving || (listed.isUnused && !single?.isUnused)
+      ? (single ?? listed)
+      : listed;
   }
-  const paths = manifest.files.map(({ name }) => inAofDirectory(place, name));
-  const listed = describeAof(manifest, paths);
-  // The manifest is written before the single file moves into the directory.
-  const isMoving = manifest.files.at(-1)?.name === appendfilename && listed.isDamaged;
-  if (singleSize !== undefined && (manifest.isEmpty || isMoving || (listed.isUnused && singleSize > 0)))
-    return findSingle();
-  return manifest.isEmpty ? null : listed;
+  if (manifest === 'missing' && single !== null) return single;
+  const parts = namesInAofDirectory(place).filter((name) => isAofPart(appendfilename, name));
+  if (manifest === 'missing' && !pathsOf(parts).some(holdsData)) return null;
+  const first = manifest === 'missing' ? Manifest.ofFirstParts(appendfilename, parts) : null;
+  return first === null ? describeAof(null, pathsOf(parts)) : { ...describe(first), mark: NO_AOF };
+}
+
+function readManifest(place: Place): Manifest | 'missing' | 'damaged' {
+  const text = probe(() => readFileSync(toPath(manifestPath(place)), 'latin1'));
+  if (text === null) return 'missing';
+  try {
+    return text === FORBIDDEN ? 'damaged' : Manifest.parse(text);
+  } catch (error) {
+    if (error instanceof ManifestError) return 'damaged';
+    throw error;
+  }
 }
 
 function describeAof(manifest: Manifest | null, paths: readonly string[]): FoundAof {
@@ -109,17 +143,31 @@ function describeAof(manifest: Manifest | null, paths: readonly string[]): Found
   const files = paths.map(toPath);
   const base = manifest?.base ? files[0]! : null;
   const increments = files.slice(base === null ? 0 : 1);
-  const mark = manifest && markOfAof({ base, sequence: manifest.base?.seq ?? 0, increments });
+  const mark =
+    manifest && ifReadable(() => markOfAof({ base, sequence: manifest.base?.seq ?? 0, increments }));
   return {
     manifest,
     paths,
     mark: mark ?? NO_AOF,
-    seal: sealOf(files) ?? '',
-    baseSeal: sealOf(files.slice(0, 1)) ?? '',
+    seal: ifReadable(() => sealOf(files)) ?? 'none',
+    baseSeal: ifReadable(() => sealOf(files.slice(0, 1))) ?? 'none',
     isDamaged: mark === null,
-    isUnused: mark?.length === 0 && manifest?.base?.seq === 1 && !hasData(first),
+    isUnused: mark?.length === 0 && manifest?.base?.seq === 1 && !holdsData(first),
     began: readRdbHeader(first).began,
     baseWritten: writtenAt([first]),
     written: writtenAt(paths),
   };
+}
+
+/** Runs a start's `read` of the directory. @throws ServerError after a file error */
+export function readAtStart<T>(place: Place, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (errorCode(error) === undefined || error instanceof ServerError) throw error;
+    throw new ServerError(
+      'ERR_KVASIR_LOAD',
+      `Cannot read the data files in ${toUtf8(place.dir)}: ${strerror(error)}.`,
+    );
+  }
 }

@@ -10,7 +10,7 @@ import { infoField, linked, until } from '../../support/replication.js';
 import { RespError } from '../../support/resp-client.js';
 
 const TIMEOUT_MS = 90_000;
-const SAVE_POINTS = ['--save', '3600 1'];
+const SAVE_POINTS = ['--save', '3600 1', '--appendonly', 'no'];
 /** The key "b" is in this slot. */
 const SLOT = 3300;
 

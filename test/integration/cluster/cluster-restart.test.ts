@@ -53,10 +53,16 @@ test('a primary without a replica needs --allow-downtime and persistence', async
 
 /** Two primaries with one key each, and only save points. */
 async function savingCluster(): Promise<[Member, Member]> {
-  const nodes = (await createCluster(2, 0, '--save', '3600 1', '--enable-protected-configs', 'yes')) as [
-    Member,
-    Member,
-  ];
+  const nodes = (await createCluster(
+    2,
+    0,
+    '--save',
+    '3600 1',
+    '--appendonly',
+    'no',
+    '--enable-protected-configs',
+    'yes',
+  )) as [Member, Member];
   await nodes[0].client.send('SET', 'b', 1);
   await nodes[1].client.send('SET', 'a', 1);
   return nodes;

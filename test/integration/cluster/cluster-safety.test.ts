@@ -3,7 +3,7 @@
  * write lease), and real name lookups.
  */
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -66,8 +66,23 @@ describe('a cluster', { timeout: 120_000 }, () => {
     expect(await primary!.client.send('GET', KEY)).toBe('new');
   });
 
+  test('promotes a crashed replica that has the default AOF when its primary has lost its data files', async () => {
+    const [primary, replica] = await start(1, 1, '--save', '3600 1000000');
+    await primary!.client.pipeline([
+      ['SET', KEY, 'kept'],
+      ['WAITAOF', 1, 1, 0],
+    ]);
+    process.kill(primary!.server.pid, 'SIGSTOP');
+    await crash(replica!);
+    rmSync(join(primary!.server.directory, 'appendonlydir'), { recursive: true });
+    await crash(primary!);
+    await becomes(replica!, 'master');
+    await up(members);
+    expect(await replica!.client.send('GET', KEY)).toBe('kept');
+  });
+
   test('saves imported keys before the handover if the target has save points', async () => {
-    const [source, target] = await start(2, 0, '--save', '3600 1000000');
+    const [source, target] = await start(2, 0, '--save', '3600 1000000', '--appendonly', 'no');
     await source!.client.send('SET', KEY, 'moved');
     await source!.client.send('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', SLOT, SLOT, 'NODE', target!.id);
     await expect.poll(() => target!.client.send('GET', KEY)).toBe('moved');

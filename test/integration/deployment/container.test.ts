@@ -1,7 +1,7 @@
 /** The entry point and the health check of the Dockerfile, run on plain processes. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
@@ -267,18 +267,13 @@ test('without a password it starts only if told to', async () => {
     expect((await (await start(...args)).kill(STOPSIGNAL)).code).toBe(0);
 });
 
-test('a volume with only an RDB file is loaded, and refused if it also has an empty AOF', async () => {
-  const { volume, run, start, cli } = await createContainer();
+test('a volume with only an RDB file is loaded, also if it has an empty AOF', async () => {
+  const { volume, start, cli } = await createContainer();
   const writer = await start('--appendonly', 'no');
   await cli('set', 'a', '1');
   await writer.kill(STOPSIGNAL);
   // Redis 6 leaves an empty AOF when it is started with appendonly on a volume that has only an RDB file.
   writeFileSync(join(volume, 'appendonly.aof'), '');
-  expect(await run().exited).toMatchObject({
-    code: 1,
-    stdout: expect.stringContaining('move appendonly.aof away'),
-  });
-  rmSync(join(volume, 'appendonly.aof'));
   await start();
   expect(await cli('get', 'a')).toBe('1');
 });
@@ -334,20 +329,14 @@ test('CONFIG REWRITE keeps "appendonly no", so a restart does not load the old A
   expect(await cli('get', 'a')).toBe('new');
 });
 
-test('a file that is copied in after a start without writes is refused, and the remedy loads it', async () => {
-  const { volume, run, start, cli } = await createContainer();
+test('a file that is copied in after a start without writes is loaded', async () => {
+  const { volume, start, cli } = await createContainer();
   // The second start finds an empty RDB file beside the empty AOF.
   for (let starts = 0; starts < 2; starts++) await (await start()).kill(STOPSIGNAL);
   const writer = await start('--appendonly', 'no');
   await cli('set', 'a', '1');
   await writer.kill(STOPSIGNAL);
-  const expectRefusal = async (remedy: string) => {
-    expect(await run().exited).toMatchObject({ code: 1, stdout: expect.stringContaining(remedy) });
-  };
-  await expectRefusal('To start from dump.rdb, move appendonlydir/');
   renameSync(join(volume, 'dump.rdb'), join(volume, 'appendonly.aof'));
-  await expectRefusal('To start from appendonly.aof, move appendonlydir/');
-  rmSync(join(volume, 'appendonlydir'), { recursive: true });
   const loaded = await start();
   expect(await cli('get', 'a')).toBe('1');
 

@@ -27,8 +27,8 @@ test('servers share a directory if they save to different files, or do not save'
   const first = await start({ dir });
   await start({ dir, dbfilename: 'other.rdb' });
   const reader = await start({ dir, save: '' });
-  await expect(reader.call('CONFIG', 'SET', 'save', '60 1')).rejects.toThrow('Another embedded server');
-  await first.call('CONFIG', 'SET', 'save', '');
+  await expect(reader.call('CONFIG', 'SET', 'save', '60 1')).rejects.toThrow('Another server saves');
+  await first.call('CONFIG', 'SET', 'save', '', 'appendonly', 'no');
   expect(await reader.call('CONFIG', 'SET', 'save', '60 1')).toBe('OK');
 });
 

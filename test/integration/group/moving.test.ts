@@ -1,9 +1,8 @@
 /** The ways into a group and out of it. */
 
-import { copyFileSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NO_START } from '../../support/errors.js';
 import {
   errorOf,
   GroupNode,
@@ -180,15 +179,12 @@ test('a node with appendonly yes and only an RDB file is not empty, and its data
   }
 });
 
-test('an RDB file beside an empty AOF stops a new node, and counts once the AOF is gone', async () => {
+test('a new node starts from an RDB file beside an empty AOF', async () => {
   const [node] = (await groupNodes(1)) as [GroupNode];
   await node.start(['--appendonly', 'yes']);
   await node.kill();
   await seed(node, 'backup');
-  await expect(node.start(groupOptions([node], '--appendonly', 'yes'))).rejects.toThrow(NO_START);
-  expect(node.log).toMatch(/dump.rdb would be lost.*move appendonlydir/);
-  rmSync(join(node.directory, 'appendonlydir'), { recursive: true });
-  await node.start();
+  await node.start(groupOptions([node], '--appendonly', 'yes'));
   await settled([node]);
   expect(await node.send('GET', 'a')).toBe('backup');
 });

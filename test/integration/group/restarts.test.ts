@@ -3,6 +3,7 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { findAof } from '../../../src/persistence/choice/facts.js';
 import { NO_START } from '../../support/errors.js';
 import {
   errorOf,
@@ -15,6 +16,11 @@ import {
 } from '../../support/group.js';
 
 const AOF = ['--appendonly', 'yes'];
+const USUAL_NAMES = {
+  dbfilename: 'dump.rdb',
+  appenddirname: 'appendonlydir',
+  appendfilename: 'appendonly.aof',
+};
 const FIXTURES = ['0.3.0', '0.4.0'].flatMap((release) => ['stopped', 'killed'].map((how) => [release, how]));
 const LOSS = /No copy with all acknowledged writes/;
 
@@ -118,7 +124,7 @@ test('a directory without a name, as from release 0.3, does not join its group u
 
 test.each([
   ['an AOF', AOF],
-  ['RDB files', ['--save', '3600 1']],
+  ['RDB files', ['--save', '3600 1', '--appendonly', 'no']],
 ])('nodes with %s that stop at different offsets and terms need no full sync', async (_, options) => {
   const nodes = await startGroup(3, ...options);
   const [first, ...others] = nodes as [GroupNode, GroupNode, GroupNode];
@@ -131,6 +137,15 @@ test.each([
     expect(await node.send('GET', 'a')).toBe('2');
     expect(node.process!.log).not.toMatch(/Full resync/);
   }
+});
+
+test('a stop seals the AOF although keys expire during the final save', async () => {
+  const [node] = (await startGroup(1, ...AOF, '--save', '3600 1', '--hz', '500')) as [GroupNode];
+  await node.send('EVAL', "for i = 1, 20000 do server.call('SET', i, 1, 'PX', 1 + i % 5000) end", 0);
+  await node.send('CONFIG', 'SET', 'rdb-key-save-delay', -100);
+  await node.kill('SIGTERM');
+  const aof = findAof({ dir: node.directory, ...USUAL_NAMES })!;
+  expect(readFileSync(join(node.directory, 'group.conf.controller'), 'latin1')).toContain(aof.seal);
 });
 
 test.each([
@@ -146,9 +161,12 @@ test.each([
       .toMatchObject({ aof_rewrite_in_progress: '0', aof_rewrite_scheduled: '0' });
     await node.send('SET', 'a', 1);
     await node.kill('SIGTERM');
-    await expect(node.start()).rejects.toThrow(NO_START);
-    expect(node.log).toContain(atStop === 'yes' ? 'Start with appendonly yes' : 'dump.rdb would be lost');
-    await node.start([...node.options, '--appendonly', atStop]);
-    await expect.poll(() => node.send('GET', 'a')).toBe('1');
+    // The second start follows a stop that has written nothing.
+    for (let i = 0; i < 2; i++) {
+      await node.start();
+      await expect.poll(() => node.send('GET', 'a')).toBe('1');
+      expect(node.process!.log).not.toMatch(LOSS);
+      await node.kill('SIGTERM');
+    }
   },
 );

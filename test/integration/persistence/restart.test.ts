@@ -10,7 +10,7 @@ import { freePort, KvasirProcess } from '../../support/kvasir-process.js';
 import { linked } from '../../support/replication.js';
 
 const AOF = ['--appendonly', 'yes'];
-const SAVE = ['--save', '3600 1'];
+const SAVE = ['--save', '3600 1', '--appendonly', 'no'];
 
 const aofFile = ({ disk }: DiskServer, suffix: string) =>
   join(disk.directory, `appendonlydir/appendonly.aof.${suffix}`);

@@ -41,7 +41,7 @@ export interface Plan {
 
 const PERSISTENCE: Record<Persistence, Parameters> = {
   none: {},
-  rdb: { save: '5 1' },
+  rdb: { save: '5 1', appendonly: 'no' },
   everysec: { appendonly: 'yes', appendfsync: 'everysec', 'auto-aof-rewrite-min-size': '64kb' },
   always: { appendonly: 'yes', appendfsync: 'always', 'auto-aof-rewrite-min-size': '64kb' },
 };

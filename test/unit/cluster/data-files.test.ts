@@ -7,7 +7,13 @@ const SYNCED = 'aof-synced';
 
 /** By default a restarted replica under the controller, which has loaded keys from an AOF that ends at offset 50. */
 function server(saved: string | null = SYNCED, settings: Record<string, unknown> = {}) {
-  const values: Record<string, unknown> = { dir: '/a', appendonly: true, appendfsync: 'always', ...settings };
+  const values: Record<string, unknown> = {
+    dir: '/a',
+    save: [],
+    appendonly: true,
+    appendfsync: 'always',
+    ...settings,
+  };
   const listeners: ((names: string[]) => void)[] = [];
   const read = (name: string) => values[name];
   const state = {
@@ -15,7 +21,7 @@ function server(saved: string | null = SYNCED, settings: Record<string, unknown>
     isStoreFailing: false,
     hasKeys: true,
     aofOffset: 50,
-    aof: { foundAtStart: true, hasBase: true, stats: { writeOk: true } },
+    aof: { foundAtStart: true, hasBase: true, isNewest: false, stats: { writeOk: true } },
     rdb: { loader: { foundAtStart: false }, predatesSync: false, isCurrent: true },
     topology: {
       recovering: false,
@@ -172,6 +178,12 @@ describe('under gossip', () => {
     expect(files.offset).toBe(0);
   });
 
+  test('the AOF of a replica with save points beats a primary without keys, even after a reboot', () => {
+    const { files } = gossiping('aof-written:another-boot', { save: [{ seconds: 60, changes: 1 }] });
+    files.assessLoad();
+    expect(files.offset).toBe(1);
+  });
+
   test('with the mode on, a complete AOF beats only a primary without keys, and only until a full sync', () => {
     const DURABLE = { 'durable-replication': true };
     const [complete, incomplete, empty] = [
@@ -256,12 +268,20 @@ describe('nodes.conf', () => {
   test.each<[string, boolean, (one: ReturnType<typeof server>) => unknown, string | null]>([
     ['a complete AOF', true, () => {}, 'clean-shutdown-aof'],
     ['a failed write to the AOF', true, ({ state }) => (state.aof.stats.writeOk = false), 'aof-recent'],
-    ['an AOF without a base', true, ({ state }) => (state.aof.hasBase = false), null],
+    ['an AOF without a base', true, ({ state }) => (state.aof.hasBase = state.rdb.isCurrent = false), null],
+    [
+      'a current RDB file, and an AOF without a base',
+      true,
+      ({ state }) => (state.aof.hasBase = false),
+      'clean-shutdown',
+    ],
+    ['an AOF that was only loaded', false, ({ state }) => (state.aof.isNewest = true), 'clean-shutdown-aof'],
     ['a current RDB file', false, () => {}, 'clean-shutdown'],
     ['an outdated RDB file', false, ({ state }) => (state.rdb.isCurrent = false), null],
     ['a renamed RDB file', false, ({ configure }) => configure('dbfilename', 'other.rdb'), null],
   ])('at a shutdown with %s', (_, appendonly, before, durability) => {
     const one = server(null, { appendonly });
+    one.state.aof.hasBase = appendonly;
     before(one);
     one.files.shutDown();
     expect(one.files.durability).toBe(durability);

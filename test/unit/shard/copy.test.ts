@@ -117,6 +117,13 @@ test.each([
   ['an AOF after a clean stop', [stopped], {}, { boot: 'next' }, 'S complete 3 55 resumes'],
   ['an RDB file after a clean stop', [stopped], { ...RDB, isSyncFile: true }, {}, 'S complete 3 50 resumes'],
   ['a file that has changed since a clean stop', [stopped], { ...RDB, seal: 'other' }, {}, 'U partial 0 50'],
+  [
+    'an AOF to which the node has appended after its clean stop',
+    [stopped],
+    { mark: { ...AOF, length: 120 }, seal: 'other' },
+    { verdict: 'complete' },
+    'S complete 3 50',
+  ],
   ['a second start after a clean stop', [stopped, loaded], {}, {}, 'S partial 3 50'],
   ['a partial copy after a clean stop', [{ type: 'superseded' }, stopped], {}, {}, 'S partial 3 55 resumes'],
   ['the old AOF during a full sync', [synced, arriving()], {}, {}, 'S partial 3 50'],
