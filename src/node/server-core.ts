@@ -46,7 +46,7 @@ function loadedFile({ aof, config, native, rdb, replication }: CoreDependencies)
       mark: aofMarkOf(paths) ?? { format: 'aof', id: '', length: 0 },
       seal: sealIfReadable(filesOf(paths)) ?? '',
       offset: Math.max(0, offset),
-      hasPlainTail: !aof.wasTornAtStart && hasPlainTail(paths, offset),
+      hasPlainTail: aof.start.loaded === 'whole' && hasPlainTail(paths, offset),
     };
   }
   if (!rdb.loader.foundAtStart) return null;

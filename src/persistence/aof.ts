@@ -1,33 +1,21 @@
 /**
- * The append-only file of a server: loading it, switching it on and off, rewriting it, and syncing it at
+ * The append-only file of a server: switching it on and off, rewriting it, and syncing it at
  * shutdown.
  *
- * rewrite-schedule.ts decides when to rewrite, aof-store.ts changes the files, and
+ * aof-start.ts loads it, rewrite-schedule.ts decides when to rewrite, aof-store.ts changes the files, and
  * native/core/persist/aof/aof_writer.h writes the increments.
  */
 
 import { check } from '../base/check.js';
-import type { Log } from '../base/log.js';
-import { ServerError } from '../base/server-error.js';
 import { sleep } from '../base/timers.js';
-import type { Config } from '../config/config.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
-import type { NativeServer } from '../native/addon.js';
 import { AofAtSave } from './aof-at-save.js';
 import { AofFatal } from './aof-files.js';
-import {
-  type AofLoadDependencies,
-  type AofLoadResult,
-  type AofSections,
-  loadAof,
-  loadAofNow,
-  type RdbPart,
-} from './aof-load.js';
+import { type AofLoadDependencies, type AofLoadResult, loadAof, loadAofNow } from './aof-load.js';
+import { AofStart, type AofStartDependencies, baseFormatOf, loadDependencies } from './aof-start.js';
 import { type AofObserver, AofStore, type BaseFormat, type BaseWatcher } from './aof-store.js';
-import { aofDirectory, type FoundAof, placeOf } from './choice/facts.js';
-import type { DataDirectory } from './data-directory.js';
+import { placeOf } from './choice/facts.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status } from './effects.js';
-import { isForbidden } from './file-contents.js';
 import type { AofPaths } from './file-marks.js';
 import {
   INITIAL,
@@ -36,31 +24,17 @@ import {
   type RewriteState,
   rewriteStep,
 } from './rewrite-schedule.js';
-import type { SlotsInFiles } from './slots-in-files.js';
-import { isGivenUp, type SnapshotJob, type SnapshotOutcome, unknownOutcome } from './snapshot-jobs.js';
+import { type SnapshotJob, unknownOutcome } from './snapshot-jobs.js';
 import { holdTemporaryFile } from './temporary-files.js';
 
 /** Attempts to restart the AOF after a full sync, one second apart. */
 const RESTART_TRIES = 10;
 
-export interface AofDependencies {
-  readonly config: Config;
-  readonly log: Log;
-  readonly native: NativeServer;
-  readonly directory: DataDirectory;
+export interface AofDependencies extends AofStartDependencies {
   /** A snapshot is being saved, so a rewrite has to wait. */
   readonly saving: () => boolean;
   /** The data set is partly loaded, or a script is partly executed. */
   readonly isDatasetInconsistent: () => boolean;
-  /** Starts writing a snapshot to a file. Null: it failed to start. Failures are logged. */
-  readonly rewrite: (path: string, format: BaseFormat) => SnapshotJob | null;
-  /** The same, blocking the event loop. */
-  readonly rewriteNow: (path: string, format: BaseFormat) => boolean;
-  /** `mayFail`: a damaged file does not end the server. */
-  readonly loadRdb: (path: Buffer, now: boolean, mayFail: boolean) => RdbPart | Promise<RdbPart>;
-  /** Called after the keys were deleted for a reload. Deletes the other state that the files restore. */
-  readonly emptied: () => void;
-  readonly slots: SlotsInFiles;
   /** Ends the server. */
   readonly fatal: () => void;
 }
@@ -85,16 +59,12 @@ export interface AofStats {
 }
 
 export class AppendOnlyFile {
-  /** load() has loaded files. */
-  foundAtStart = false;
-  /** They ended within a command or transaction. */
-  wasTornAtStart = false;
+  readonly start: AofStart;
   readonly #deps: AofDependencies;
   readonly #store: AofStore;
   #state: RewriteState = INITIAL;
   #releaseTemporaryBase = (): void => {};
   #running: SnapshotJob | null = null;
-  #firstBase: SnapshotJob | null = null;
   #format: BaseFormat = 'rdb';
   #rewriteBegan = 0;
   /** DataDirectory.snapshots when the rewrite began. */
@@ -110,6 +80,7 @@ export class AppendOnlyFile {
     const { config, log, native } = deps;
     this.#deps = deps;
     this.#store = new AofStore(config, log, native, deps.directory);
+    this.start = new AofStart(deps, this.#store, () => this.#step({ type: 'base-adopted' }));
     config.onApply('appendonly', () => this.#applyAppendonly());
     let dbfilename = config.str('dbfilename');
     config.onChange(() => {
@@ -124,6 +95,11 @@ export class AppendOnlyFile {
       this.#releaseIfUnused();
       return undefined;
     });
+  }
+
+  /** The start has loaded these files. */
+  get foundAtStart(): boolean {
+    return this.start.loaded !== null;
   }
 
   get stats(): AofStats {
@@ -211,125 +187,7 @@ export class AppendOnlyFile {
     this.#store.startIncrement('on');
   }
 
-  // ------------------------------------------------------------------ loading
-
-  /** With `appendonly yes`, locks the files. @throws ServerError, after logging why. */
-  claimAtStart(): void {
-    if (!this.#deps.config.bool('appendonly')) return;
-    const claim = this.#store.claim();
-    if (claim === 'busy')
-      throw new ServerError('ERR_KVASIR_LOAD', 'The append-only file is in use by another server.');
-    if (this.#isOptional && (claim === 'failed' || isForbidden(aofDirectory(placeOf(this.#deps.config)))))
-      this.#goWithout();
-    else if (claim === 'failed') throw new AofFatal();
-  }
-
-  /**
-   * Loads the files at start-up. Without `appendonly`, it changes none of them. If that is given as `no` and they
-   * are damaged, it returns false and leaves the server empty.
-   * @throws ServerError, after logging why.
-   */
-  async load(found: FoundAof, sections?: AofSections): Promise<boolean> {
-    const { config, directory, log } = this.#deps;
-    const isReadOnly = !config.bool('appendonly');
-    const mayFail = directory.use.setting === 'no';
-    const deps = { ...this.#loadDependencies(true, mayFail), isReadOnly, sections };
-    const began = performance.now();
-    const loaded = await (isReadOnly ? this.#loadUnlocked(found, deps) : this.#loadOwn(deps));
-    // If the server closed during the load, the lock is released and another server may own the files.
-    if (this.#closed) return false;
-    if (loaded?.outcome === 'missing') return false;
-    if (loaded === null || loaded.outcome === 'failed') {
-      if (!mayFail) throw new AofFatal();
-      deps.clear();
-      directory.passOver('aof');
-      return false;
-    }
-    this.#store.baseSize = loaded.baseSize;
-    this.foundAtStart = true;
-    this.wasTornAtStart = loaded.outcome === 'truncated';
-    log.notice(`DB loaded from append only file: ${((performance.now() - began) / 1000).toFixed(3)} seconds`);
-    return true;
-  }
-
-  #loadOwn(deps: AofLoadDependencies): Promise<AofLoadResult> {
-    const store = this.#store;
-    store.readManifest();
-    store.upgrade();
-    store.recoverManifest();
-    return loadAof(store.manifest, deps);
-  }
-
-  async #loadUnlocked(
-    { manifest, paths }: FoundAof,
-    deps: AofLoadDependencies,
-  ): Promise<AofLoadResult | null> {
-    if (manifest === null) {
-      deps.log.warning(
-        `The AOF has no usable manifest. Examine it with kvasir check-aof, or set appendonly.`,
-      );
-      return null;
-    }
-    this.#store.adoptManifest(manifest);
-    using _ = this.#store.files.pin(manifest, paths);
-    return await loadAof(manifest, deps);
-  }
-
-  /**
-   * With `appendonly yes`, continues the loaded AOF, or begins one whose base has the loaded snapshot's data.
-   * @throws ServerError, after logging why.
-   */
-  async open(): Promise<void> {
-    if (!this.#deps.config.bool('appendonly')) return;
-    const store = this.#store;
-    const format = this.#baseFormat();
-    try {
-      if (this.foundAtStart) store.continueAtStart();
-      else {
-        store.refreshManifest();
-        await store.createAtStart(format, (path) => this.#writeFirstBase(path, format));
-      }
-    } catch (error) {
-      if (this.#closed) return;
-      if (!this.#isOptional || !(error instanceof AofFatal)) throw error;
-      return this.#goWithout();
-    }
-    this.#step({ type: 'base-adopted' });
-    store.deleteHistory();
-  }
-
-  /** The server goes on without an AOF if it cannot create one. */
-  get #isOptional(): boolean {
-    return this.#deps.directory.use.setting === 'default';
-  }
-
-  #goWithout(): void {
-    const { config, log } = this.#deps;
-    log.warning(
-      'WARNING: The AOF cannot be written, so the server runs without one, and a crash loses the writes since the last ' +
-        'save. Make dir writable, or set appendonly no.',
-    );
-    config.assign('appendonly', 'no');
-    config.presets.delete('appendonly');
-    this.#store.release();
-  }
-
-  /** Clients get -LOADING meanwhile, because no file could take their writes yet. */
-  async #writeFirstBase(path: string, format: BaseFormat): Promise<boolean> {
-    const { native, rewrite, rewriteNow } = this.#deps;
-    if (!native.cluster.hasKeys()) return rewriteNow(path, format);
-    const job = rewrite(path, format);
-    if (job === null) return false;
-    native.aof.extendLoading(true);
-    this.#firstBase = job;
-    const outcome = await new Promise<SnapshotOutcome>((resolve) => job.onEnd(resolve));
-    this.#firstBase = null;
-    if (this.#closed) return false;
-    native.aof.extendLoading(false);
-    // A write in the foreground is never given up, and the server cannot start without the file.
-    if (outcome.kind === 'failed' && isGivenUp(outcome.failure)) return rewriteNow(path, format);
-    return outcome.kind === 'done';
-  }
+  // ------------------------------------------------------------------ DEBUG LOADAOF
 
   /** DEBUG LOADAOF. Returns false if it failed. */
   async reload(): Promise<boolean> {
@@ -367,7 +225,7 @@ export class AppendOnlyFile {
         store.deleteHistory();
         store.upgrade();
       }
-      return this.#loadDependencies(owned);
+      return loadDependencies(this.#deps, store, owned);
     } catch (error) {
       if (!(error instanceof AofFatal)) throw error;
       fatal();
@@ -383,25 +241,6 @@ export class AppendOnlyFile {
     this.#deps.native.rdb.markSaved(Number.MAX_SAFE_INTEGER);
     this.#deps.log.notice('Append Only File loaded by DEBUG LOADAOF');
     return true;
-  }
-
-  #loadDependencies(mayTruncate: boolean, mayFail = false): AofLoadDependencies {
-    const { config, emptied, log, native, loadRdb, slots } = this.#deps;
-    return {
-      files: this.#store.files,
-      log,
-      native,
-      loadRdb: (path, now) => loadRdb(path, now, mayFail),
-      isReadOnly: false,
-      appendfilename: config.str('appendfilename'),
-      loadTruncated: () => mayTruncate && config.bool('aof-load-truncated'),
-      jsonDialect: config.choice('aof-json-dialect'),
-      clear: () => {
-        slots.loadBegins();
-        native.aof.clearKeyspace();
-        emptied();
-      },
-    };
   }
 
   // ------------------------------------------------------------------ switching on and off
@@ -577,7 +416,7 @@ export class AppendOnlyFile {
     this.#rewrites++;
     this.#snapshotsBefore = this.#deps.directory.snapshots;
     this.#rewriteBegan = monotonicSeconds();
-    this.#format = this.#baseFormat();
+    this.#format = baseFormatOf(this.#deps.config);
     return true;
   }
 
@@ -643,10 +482,6 @@ export class AppendOnlyFile {
     return `temp-rewriteaof-bg-${this.#store.tempTag}.aof`;
   }
 
-  #baseFormat(): BaseFormat {
-    return this.#deps.config.bool('aof-use-rdb-preamble') ? 'rdb' : 'aof';
-  }
-
   // ------------------------------------------------------------------ shutdown
 
   /** A shutdown step: makes the AOF complete and durable, by a rewrite if necessary. Returns why it is not, or null. */
@@ -688,7 +523,7 @@ export class AppendOnlyFile {
   /** Syncs the acknowledged writes and releases the files, however the server ends. */
   close(): void {
     this.#closed = true;
-    this.#firstBase?.cancel('shutdown');
+    this.start.cancel();
     this.#running?.cancel('shutdown');
     this.#store.stopWriting();
     this.#store.release();

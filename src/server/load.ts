@@ -10,7 +10,7 @@ type Parts = Pick<ServerContext, 'aof' | 'cluster' | 'config' | 'node' | 'rdb' |
 
 /** Locks the AOF first, so that no other server changes the files afterwards. @throws ServerError */
 export function chooseFile({ aof, node }: Parts, directory: DataDirectory): ChosenFile {
-  aof.claimAtStart();
+  aof.start.claim();
   return directory.choose(node?.dataFiles.vouchedFile ?? null);
 }
 
@@ -21,7 +21,7 @@ export async function loadFile(
   sections: AofSections | undefined,
 ): Promise<void> {
   const { aof, cluster, config, node, rdb, replication } = server;
-  const isFromAof = chosen.file === 'aof' && (await aof.load(chosen.aof, sections));
+  const isFromAof = chosen.file === 'aof' && (await aof.start.load(chosen.aof, sections));
   if (server.ended) return;
   if (!isFromAof) {
     cluster?.configureReplica();
@@ -35,5 +35,5 @@ export async function loadFile(
     replication.restoring();
     replication.restored(chosen.position);
   }
-  if (!server.ended && sections === undefined) await aof.open();
+  if (!server.ended && sections === undefined) await aof.start.open();
 }

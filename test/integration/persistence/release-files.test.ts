@@ -1,5 +1,5 @@
 /** Files written by earlier releases load completely. */
-import { cpSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createServer } from 'kvasir';
@@ -268,13 +268,13 @@ describe('release 0.8.0', () => {
   });
 });
 
-describe('release 0.9.0', () => {
-  async function orderIn(dir: string, options: object) {
-    const server = createServer({ dir, loglevel: 'nothing', ...options });
-    await server.listen();
-    return server.call('GET', 'order').finally(() => server.close({ save: false }));
-  }
+async function orderIn(dir: string, options: object) {
+  const server = createServer({ dir, loglevel: 'nothing', ...options });
+  await server.listen();
+  return server.call('GET', 'order').finally(() => server.close({ save: false }));
+}
 
+describe('release 0.9.0', () => {
   test('an embedded server finds the AOF that is named after its dbfilename', async () => {
     expect(await orderIn(copyFixture('embedded', '0.9.0'), { dbfilename: 'app.rdb' })).toBe('new');
   });
@@ -289,4 +289,12 @@ describe('release 0.9.0', () => {
     expect(before).toMatch(/ busPassword 1\n$/);
     expect(after).toBe(before);
   });
+});
+
+test.each(['covered-snapshot', 'retired-aof'])('the record of release 0.10.0 decides in %s', async (name) => {
+  for (const appendonly of [true, false]) {
+    const directory = copyFixture(name, '0.10.0');
+    expect(await orderIn(directory, { appendonly })).toBe('new');
+    expect(existsSync(join(directory, 'unloaded'))).toBe(false);
+  }
 });

@@ -1,0 +1,199 @@
+/** The AOF at start-up: locks it, loads it if it is the newer file, and opens or creates it. */
+import type { Log } from '../base/log.js';
+import { ServerError } from '../base/server-error.js';
+import type { Config } from '../config/config.js';
+import type { NativeServer } from '../native/addon.js';
+import { AofFatal } from './aof-files.js';
+import {
+  type AofLoadDependencies,
+  type AofLoadResult,
+  type AofSections,
+  loadAof,
+  type RdbPart,
+} from './aof-load.js';
+import type { AofStore, BaseFormat } from './aof-store.js';
+import { aofDirectory, type FoundAof, placeOf } from './choice/facts.js';
+import type { DataDirectory } from './data-directory.js';
+import { isForbidden } from './file-contents.js';
+import type { SlotsInFiles } from './slots-in-files.js';
+import { isGivenUp, type SnapshotJob, type SnapshotOutcome } from './snapshot-jobs.js';
+
+export interface AofStartDependencies {
+  readonly config: Config;
+  readonly log: Log;
+  readonly native: NativeServer;
+  readonly directory: DataDirectory;
+  /** Starts writing a snapshot to a file. Null: it failed to start. Failures are logged. */
+  readonly rewrite: (path: string, format: BaseFormat) => SnapshotJob | null;
+  /** The same, blocking the event loop. */
+  readonly rewriteNow: (path: string, format: BaseFormat) => boolean;
+  /** `mayFail`: a damaged file does not end the server. */
+  readonly loadRdb: (path: Buffer, now: boolean, mayFail: boolean) => RdbPart | Promise<RdbPart>;
+  /** Called after the keys were deleted for a reload. Deletes the other state that the files restore. */
+  readonly emptied: () => void;
+  readonly slots: SlotsInFiles;
+}
+
+export const baseFormatOf = (config: Config): BaseFormat =>
+  config.bool('aof-use-rdb-preamble') ? 'rdb' : 'aof';
+
+export function loadDependencies(
+  deps: AofStartDependencies,
+  { files }: AofStore,
+  mayTruncate: boolean,
+  mayFail = false,
+): AofLoadDependencies {
+  const { config, emptied, log, native, loadRdb, slots } = deps;
+  return {
+    files,
+    log,
+    native,
+    loadRdb: (path, now) => loadRdb(path, now, mayFail),
+    isReadOnly: false,
+    appendfilename: config.str('appendfilename'),
+    loadTruncated: () => mayTruncate && config.bool('aof-load-truncated'),
+    jsonDialect: config.choice('aof-json-dialect'),
+    clear: () => {
+      slots.loadBegins();
+      native.aof.clearKeyspace();
+      emptied();
+    },
+  };
+}
+
+export class AofStart {
+  /** `torn`: the files ended within a command or transaction. Null: they were not loaded. */
+  loaded: 'whole' | 'torn' | null = null;
+  #firstBase: SnapshotJob | null = null;
+  #isCancelled = false;
+
+  /** `opened` is called once the files hold the data and take writes. */
+  constructor(
+    private readonly deps: AofStartDependencies,
+    private readonly store: AofStore,
+    private readonly opened: () => void,
+  ) {}
+
+  /** The server is ending. */
+  cancel(): void {
+    this.#isCancelled = true;
+    this.#firstBase?.cancel('shutdown');
+  }
+
+  /** With `appendonly yes`, locks the files. @throws ServerError, after logging why. */
+  claim(): void {
+    if (!this.deps.config.bool('appendonly')) return;
+    const claim = this.store.claim();
+    if (claim === 'busy')
+      throw new ServerError('ERR_KVASIR_LOAD', 'The append-only file is in use by another server.');
+    if (this.#isOptional && (claim === 'failed' || isForbidden(aofDirectory(placeOf(this.deps.config)))))
+      this.#goWithout();
+    else if (claim === 'failed') throw new AofFatal();
+  }
+
+  /**
+   * Loads the files at start-up. Without `appendonly`, it changes none of them. If that is given as `no` and they
+   * are damaged, it returns false and leaves the server empty.
+   * @throws ServerError, after logging why.
+   */
+  async load(found: FoundAof, sections?: AofSections): Promise<boolean> {
+    const { config, directory, log } = this.deps;
+    const isReadOnly = !config.bool('appendonly');
+    const mayFail = directory.use.setting === 'no';
+    const deps = { ...loadDependencies(this.deps, this.store, true, mayFail), isReadOnly, sections };
+    const began = performance.now();
+    const loaded = await (isReadOnly ? this.#loadUnlocked(found, deps) : this.#loadOwn(deps));
+    // If the server closed during the load, the lock is released and another server may own the files.
+    if (this.#isCancelled) return false;
+    if (loaded?.outcome === 'missing') return false;
+    if (loaded === null || loaded.outcome === 'failed') {
+      if (!mayFail) throw new AofFatal();
+      deps.clear();
+      directory.passOver('aof');
+      return false;
+    }
+    this.store.baseSize = loaded.baseSize;
+    this.loaded = loaded.outcome === 'truncated' ? 'torn' : 'whole';
+    log.notice(`DB loaded from append only file: ${((performance.now() - began) / 1000).toFixed(3)} seconds`);
+    return true;
+  }
+
+  #loadOwn(deps: AofLoadDependencies): Promise<AofLoadResult> {
+    const store = this.store;
+    store.readManifest();
+    store.upgrade();
+    store.recoverManifest();
+    return loadAof(store.manifest, deps);
+  }
+
+  async #loadUnlocked(
+    { manifest, paths }: FoundAof,
+    deps: AofLoadDependencies,
+  ): Promise<AofLoadResult | null> {
+    if (manifest === null) {
+      deps.log.warning(
+        'The manifest of the AOF is damaged or missing. Restore it, or move the files of the AOF away.',
+      );
+      return null;
+    }
+    this.store.adoptManifest(manifest);
+    using _ = this.store.files.pin(manifest, paths);
+    return await loadAof(manifest, deps);
+  }
+
+  /**
+   * With `appendonly yes`, continues the loaded AOF, or begins one whose base has the loaded snapshot's data.
+   * @throws ServerError, after logging why.
+   */
+  async open(): Promise<void> {
+    if (!this.deps.config.bool('appendonly')) return;
+    const store = this.store;
+    const format = baseFormatOf(this.deps.config);
+    try {
+      if (this.loaded !== null) store.continueAtStart();
+      else {
+        store.refreshManifest();
+        await store.createAtStart(format, (path) => this.#writeFirstBase(path, format));
+      }
+    } catch (error) {
+      if (this.#isCancelled) return;
+      if (!this.#isOptional || !(error instanceof AofFatal)) throw error;
+      return this.#goWithout();
+    }
+    this.opened();
+    store.deleteHistory();
+  }
+
+  /** The server goes on without an AOF if it cannot create one. */
+  get #isOptional(): boolean {
+    return this.deps.directory.use.setting === 'default';
+  }
+
+  #goWithout(): void {
+    const { config, log } = this.deps;
+    log.warning(
+      'WARNING: The AOF cannot be written, so the server runs without one, and a crash loses the writes since the last ' +
+        'save. Make dir writable, or set appendonly no.',
+    );
+    config.assign('appendonly', 'no');
+    config.presets.delete('appendonly');
+    this.store.release();
+  }
+
+  /** Clients get -LOADING meanwhile, because no file could take their writes yet. */
+  async #writeFirstBase(path: string, format: BaseFormat): Promise<boolean> {
+    const { native, rewrite, rewriteNow } = this.deps;
+    if (!native.cluster.hasKeys()) return rewriteNow(path, format);
+    const job = rewrite(path, format);
+    if (job === null) return false;
+    native.aof.extendLoading(true);
+    this.#firstBase = job;
+    const outcome = await new Promise<SnapshotOutcome>((resolve) => job.onEnd(resolve));
+    this.#firstBase = null;
+    if (this.#isCancelled) return false;
+    native.aof.extendLoading(false);
+    // A write in the foreground is never given up, and the server cannot start without the file.
+    if (outcome.kind === 'failed' && isGivenUp(outcome.failure)) return rewriteNow(path, format);
+    return outcome.kind === 'done';
+  }
+}
