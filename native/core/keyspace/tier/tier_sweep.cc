@@ -158,7 +158,7 @@ TierSweep::Step TierSweep::step(size_t wanted, bool takes_any) {
     }
     chain_.clear();
     if (cursor_ != 0) continue;
-    slot_++;
+    slot_ = ks_.db(db_).next_with_dicts(slot_ + 1);
     break;
   }
   lap_.moved_bytes += step.moved_bytes;
