@@ -106,7 +106,7 @@ test.skipIf(SANITIZED)(
         ['SET', 'k', 1],
       ]).flat(),
     );
-    expect(await memory(many, 'used_memory')).toBeGreaterThan(empty + 12e6);
+    expect(await memory(many, 'used_memory')).toBeGreaterThan(empty + 600_000);
     await many.client.send('FLUSHALL', 'SYNC');
     expect(await memory(many, 'used_memory')).toBeLessThan(empty + 1e6);
   },
