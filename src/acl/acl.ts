@@ -44,7 +44,7 @@ const NOPASS_CONFLICT =
 
 /** A draft has no data plane. */
 const NO_DATA_PLANE: AclOptions['native'] = {
-  acl: { setUser: () => {}, removeUser: () => {}, userOf: () => undefined },
+  acl: { setUser: () => {}, removeUser: () => {}, userOf: () => undefined, callerDatabases: () => undefined },
 };
 
 const byName = (a: User | Role, b: User | Role) => (a.name < b.name ? -1 : 1);

@@ -42,6 +42,8 @@ export const COMMAND_TRAIT = {
   loadsStrings: 1 << 19,
   /** It only moves elements between keys, so no database's limit refuses it. */
   movesElements: 1 << 20,
+  /** The user needs a permission for the selected database, although it has no key and no category that says so. */
+  readsDatabase: 1 << 21,
 } as const;
 
 export type CommandTrait = keyof typeof COMMAND_TRAIT;

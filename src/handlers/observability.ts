@@ -14,7 +14,7 @@ import { REDIS_VERSION, VALKEY_VERSION } from '../base/version.js';
 import type { Command } from '../commands/registry.js';
 import { parseDouble, parseInteger } from '../config/numbers.js';
 import { drawDrips } from '../observability/art.js';
-import { infoText } from '../observability/info.js';
+import { infoText, withoutOtherDatabases } from '../observability/info.js';
 import { latencyGraph, latencyReport } from '../observability/latency.js';
 import { memoryReport, readMemoryStats } from '../observability/memory.js';
 import { notApplicable } from '../observability/not-applicable.js';
@@ -27,7 +27,9 @@ const unixTime = () => Math.floor(Date.now() / 1000);
 
 /** INFO [section ...] */
 export function info({ server }: CommandCall, args: string[]): Reply {
-  return new Verbatim('txt', infoText(server, args.slice(1)));
+  const text = infoText(server, args.slice(1));
+  const databases = server.native.acl.callerDatabases();
+  return new Verbatim('txt', databases === undefined ? text : withoutOtherDatabases(text, databases));
 }
 
 // ------------------------------------------------------------------ COMMANDLOG, SLOWLOG

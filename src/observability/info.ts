@@ -47,6 +47,20 @@ export function infoText(server: ObservedServer, asked: readonly string[]): stri
   return text;
 }
 
+/**
+ * Removes from the text of INFO the rows of all databases but `allowed`. The Dbstats section then says how many of those have
+ * keys, so that a tool does not take the rest for the whole server.
+ */
+export function withoutOtherDatabases(text: string, allowed: readonly number[]): string {
+  let hidden = 0;
+  const filtered = text.replace(/^db(stats_)?(\d+):keys=(\d+).*\r\n/gm, (row, isStats, db, keys) => {
+    if (allowed.includes(Number(db))) return row;
+    if (isStats && keys !== '0') hidden++;
+    return '';
+  });
+  return filtered.replace(/^# Dbstats\r\n/m, `$&hidden_databases:${hidden}\r\n`);
+}
+
 function isNamed(names: readonly string[], asked: readonly string[]): boolean {
   return asked.some((word) => names.includes(asciiLower(word)));
 }

@@ -50,6 +50,11 @@ std::optional<std::string> AclBinding::user_of(uint64_t client) {
   return user == nullptr ? "(superuser)" : user->name;
 }
 
+std::optional<std::vector<int>> AclBinding::caller_databases() {
+  const Client* const c = core.executing();
+  return c == nullptr || c->user == nullptr ? std::nullopt : allowed_databases(*c->user);
+}
+
 void AclBinding::remove_user(const std::string& name) {
   const User& standard = core.users.standard();
   if (name != standard.name) {

@@ -1657,6 +1657,7 @@ constexpr Method<BindingContext> kAclBinding[] = {
   {"setUser", invoke_method<&AclBinding::set_user>},
   {"removeUser", invoke_method<&AclBinding::remove_user>},
   {"userOf", invoke_method<&AclBinding::user_of>},
+  {"callerDatabases", invoke_method<&AclBinding::caller_databases>},
 };
 
 constexpr Method<BindingContext> kAofBinding[] = {
@@ -1903,6 +1904,7 @@ constexpr Method<BindingContext> kParametersBinding[] = {
   {"min-io-threads-avoid-copy-reply", invoke_method<&ParametersBinding::min_io_threads_avoid_copy_reply>},
   {"tracking-table-max-keys", invoke_method<&ParametersBinding::tracking_table_max_keys>},
   {"protected-mode", invoke_method<&ParametersBinding::protected_mode>},
+  {"acl-select-database", invoke_method<&ParametersBinding::acl_select_database>},
   {"hide-user-data-from-log", invoke_method<&ParametersBinding::hide_user_data_from_log>},
   {"tls-cluster", invoke_method<&ParametersBinding::tls_cluster>},
   {"max-new-tls-connections-per-cycle", invoke_method<&ParametersBinding::max_new_tls_connections_per_cycle>},

@@ -37,6 +37,7 @@ struct AclBinding : BindingContext {
   void set_user(const CompiledUser& compiled);
   void remove_user(const std::string& name);
   std::optional<std::string> user_of(uint64_t client);
+  std::optional<std::vector<int>> caller_databases();
 };
 
 struct AofLockResult {
@@ -470,6 +471,7 @@ struct ParametersBinding : BindingContext {
   void min_io_threads_avoid_copy_reply(int64_t value) { assign(core.settings.min_io_threads_avoid_copy_reply, value); }
   void tracking_table_max_keys(int64_t value) { assign(core.tracking.max_keys, value); }
   void protected_mode(bool value) { assign(core.settings.protected_mode, value); }
+  void acl_select_database(bool value) { assign(core.settings.acl_select_database, value); }
   void hide_user_data_from_log(bool value) { assign(core.settings.hide_user_data_from_log, value); }
   void tls_cluster(bool value) { assign(core.settings.tls_cluster, value); }
   void max_new_tls_connections_per_cycle(int64_t value) { assign(core.settings.max_new_tls_connections_per_cycle, value); }

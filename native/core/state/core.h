@@ -111,6 +111,7 @@ struct Settings {
   bool lazyfree_lazy_user_flush = true;
   bool latency_tracking = true;
   bool activerehashing = true;
+  bool acl_select_database = false;
   int64_t latency_monitor_threshold_ms = 0;
   int64_t commandlog_execution_slower_than_us = 10000;
   int64_t commandlog_request_larger_than = 1 << 20;

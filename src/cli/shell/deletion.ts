@@ -8,6 +8,7 @@ import { ReplyError } from '../../base/reply-reader.js';
 import { type Address, parseAddress } from '../../client/address.js';
 import type { Connection } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
+import { selectDatabase } from '../../client/select.js';
 import { openAddon } from '../../native/addon.js';
 import { readLine } from '../prompt.js';
 import { printLine } from './diagnostics/key-scan.js';
@@ -184,7 +185,9 @@ async function findPrimary(replica: Connection): Promise<Address | null> {
 /** Returns false if the user declines. @throws ToolError */
 export function deleteKeys(session: SessionSettings, settings: DeletionSettings): Promise<boolean> {
   return Servers.use({ ...session, followRedirects: true }, async (servers) => {
-    const outcomes = await servers.each(async (connection) => connection);
+    const outcomes = await servers.each((connection) =>
+      selectDatabase(connection, session.database).then(() => connection),
+    );
     const failure = outcomes.find(hasFailed);
     if (failure !== undefined) throw new ToolError(`${failure.message}\nNothing was deleted.`);
     const primaries = outcomes as Connection[];

@@ -16,6 +16,11 @@ export const security = [
   choice('acl-pubsub-default', pubsubDefaults, 'resetchannels', {
     description: 'Channels that a new user may use.',
   }),
+  bool('acl-select-database', false, {
+    description: 'At login, select the database of a user who may use only one.',
+    variable: 'core.settings.acl_select_database',
+    origin: 'kvasir',
+  }),
   int('acllog-max-len', 0, INT64_MAX, 128, { description: 'Entries kept in ACL LOG.', unsigned: true }),
   choice('enable-debug-command', protectedActions, 'no', { description: 'Allow DEBUG.', flags: IMMUTABLE }),
   choice('enable-module-command', protectedActions, 'no', {

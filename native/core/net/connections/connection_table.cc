@@ -189,6 +189,7 @@ int ConnectionTable::connect_local() {
   // A client that was refused reads the error from its end of the socket pair.
   if (Connection* c = admit(Socket(ends[0]), ListenerKind::kUnix, true)) {
     c->user = nullptr;
+    c->db = 0;
     c->flags.authenticated = c->flags.ever_authenticated = true;
     c->reply.resp = 2;
   }

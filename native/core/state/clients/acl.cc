@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <climits>
+#include <set>
 
 #include "base/math/numbers.h"
 #include "base/strings/glob.h"
@@ -122,7 +123,8 @@ class Check {
       if (command_.db_args == DbArgs::kSelect || command_.db_args == DbArgs::kSwapdb) return {};
     }
     // The argc() test is for EXEC, which has keys only if it is given conditions.
-    const bool touches = (command_.acl_categories & kTouchesData) != 0 || (has_keys(command_) && argc() > 1);
+    const bool touches = (command_.acl_categories & kTouchesData) != 0 ||
+                         command_.has(Trait::kReadsDatabase) || (has_keys(command_) && argc() > 1);
     if (touches && !contains(s, db_)) return {Denied::kDatabase, 0};
     return {};
   }
@@ -314,6 +316,20 @@ bool may_access_key(const Core& core, const User* user, const Command& command, 
   return std::ranges::any_of(user->selectors, [&](const Selector& s) {
     return (s.all_keys || s.may_access(key, flags)) && check.check_selector(s).allowed();
   });
+}
+
+std::optional<std::vector<int>> allowed_databases(const User& user) {
+  if (!user.restricted) return std::nullopt;
+  std::set<int> allowed;
+  for (const Selector& s : user.selectors) {
+    // If all permissions come from roles or parentheses, the root selector has every database but no command.
+    const bool has_commands = s.all_commands || !s.first_arguments.empty() ||
+                              std::ranges::any_of(s.commands, [](uint64_t bits) { return bits != 0; });
+    if (!has_commands) continue;
+    if (s.all_databases) return std::nullopt;
+    allowed.insert(s.databases.begin(), s.databases.end());
+  }
+  return std::vector<int>(allowed.begin(), allowed.end());
 }
 
 std::string acl_denied(Core& core, const Client& c, const Command& command, std::span<const Slice> argv,

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <unordered_map>
@@ -150,6 +151,9 @@ bool may_access_prefixes(const Core& core, const User* user, const Command& comm
 // Whether one selector allows both the request and the use (KeyFlag bits) of a key that it does not name.
 bool may_access_key(const Core& core, const User* user, const Command& command, std::span<const Slice> argv,
                     int db, Slice key, uint32_t flags);
+
+// The databases in which the user may run some command, in ascending order. Empty optional: all of them.
+std::optional<std::vector<int>> allowed_databases(const User& user);
 
 // Where a request was refused, for ACL LOG.
 enum class AclContext : uint8_t { kToplevel, kMulti, kScript };

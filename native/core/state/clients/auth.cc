@@ -19,10 +19,16 @@ bool password_matches(const User& user, Slice password) {
   return known;
 }
 
-void set_user(Client& c, User* user, bool authenticated) {
+void set_user(const Core& core, Client& c, User* user, bool authenticated) {
   c.user = user;
   c.flags.authenticated = authenticated;
-  if (authenticated) c.flags.ever_authenticated = true;
+  if (!authenticated) return;
+  c.flags.ever_authenticated = true;
+  if (!core.settings.acl_select_database) return;
+  const auto allowed = allowed_databases(*user);
+  if (allowed.has_value() && allowed->size() == 1 && allowed->front() < core.keyspace.databases()) {
+    c.db = allowed->front();
+  }
 }
 
 }  // namespace
@@ -33,7 +39,7 @@ bool authenticate(Core& core, Client& c, Slice name, Slice password) {
     acl_auth_denied(core, c, name, c.argv[0]);
     return false;
   }
-  set_user(c, user, true);
+  set_user(core, c, user, true);
   return true;
 }
 
@@ -43,14 +49,14 @@ void authenticate_by_certificate(Core& core, Client& c, std::span<const std::str
     if (user == nullptr || !user->enabled) continue;
     // The login between nodes (NODE_USER in src/acl/acl.ts) has all rights, and always needs its password.
     if (name == "@node" && !user->passwords.empty()) continue;
-    return set_user(c, user, true);
+    return set_user(core, c, user, true);
   }
   acl_certificate_denied(core, c, names.empty() ? Slice("") : Slice(names.front()));
 }
 
 void set_default_user(Core& core, Client& c) {
   User& user = core.users.standard();
-  set_user(c, &user, user.open());
+  set_user(core, c, &user, user.open());
 }
 
 }  // namespace kvasir

@@ -1,4 +1,5 @@
-// Authentication: resolves a name and a password to a user.
+// Authentication: resolves a name and a password to a user. With acl-select-database, it also selects the
+// only database of a user who has just one.
 #pragma once
 
 #include <span>

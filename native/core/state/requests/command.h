@@ -74,6 +74,7 @@ enum class Trait : uint32_t {
   kOpensReplication = 1 << 18,
   kLoadsStrings = 1 << 19,
   kMovesElements = 1 << 20,
+  kReadsDatabase = 1 << 21,
 };
 
 // Whether a command runs a script (engine/scripting/scripts.h) and, if so, whether its first argument is
