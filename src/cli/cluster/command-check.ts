@@ -146,15 +146,23 @@ export function requireHealthy(context: Context, view: Pick<ClusterView, 'member
 }
 
 /** False if the nodes differ in a setting that must be equal. */
-async function showSettings({ report }: Context, members: readonly Member[]): Promise<boolean> {
-  const { errors, warnings } = await compareSettings(members);
+async function showSettings(
+  { report }: Context,
+  members: readonly Member[],
+  ignored?: readonly string[],
+): Promise<boolean> {
+  const { errors, warnings } = await compareSettings(members, 'cluster', ignored);
   for (const text of warnings) report.warning(printable(text));
   for (const text of errors) report.error(printable(text));
   return errors.length === 0;
 }
 
 /** @throws ToolError */
-export async function requireEqualSettings(context: Context, members: readonly Member[]): Promise<void> {
-  if (!(await showSettings(context, members)))
+export async function requireEqualSettings(
+  context: Context,
+  members: readonly Member[],
+  ignored?: readonly string[],
+): Promise<void> {
+  if (!(await showSettings(context, members, ignored)))
     throw new ToolError('Nothing was changed. Restart the nodes with equal settings first.');
 }

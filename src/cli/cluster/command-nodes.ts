@@ -7,19 +7,21 @@ import { readController } from '../../client/cluster/controller.js';
 import { mixedModeProblem, readDurableNodes } from '../../client/cluster/durable.js';
 import { totalKeys } from '../../client/cluster/keys.js';
 import { isLeaderless, leaderlessAdvice, readShards } from '../../client/cluster/leaderless.js';
+import { LIMITS } from '../../client/cluster/limits.js';
 import type { NodeState } from '../../client/cluster/node-state.js';
 import { peerAddress } from '../../client/cluster/peer-address.js';
 import { isAwaited, strandedReplicas } from '../../client/cluster/stranded.js';
 import { type AbsentNode, ClusterView, type Member } from '../../client/cluster/view.js';
 import type { Value } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
-import { reportsFailure } from '../../client/info.js';
+import { readSetting, reportsFailure } from '../../client/info.js';
 import { runningMigrations } from '../../client/moves/atomic.js';
 import { requireEqualSettings, requireHealthy } from './command-check.js';
 import { meet, openEmpty, requireJoined } from './command-create.js';
 import type { Context } from './context.js';
 import { promotionAdvice } from './fix-promotions.js';
 import { withUnusedId } from './node-id.js';
+import { copyLimits } from './node-settings.js';
 import { requireMajority, requireSameMode } from './require-durable.js';
 import { until, waitForReplicas, waitForService, waitForVoters } from './waiting.js';
 
@@ -44,12 +46,15 @@ export function runAddNode(
       replicaOf !== null ? await view.findPrimary(replicaOf) : replica ? fewestReplicas(view) : null;
     let member = await openEmpty(context, address);
     try {
-      await requireEqualSettings(context, [...view.members, member]);
+      const model = primary ?? view.primaries[0] ?? view.members[0]!;
+      const limits = await readSetting(model.connection, LIMITS);
+      await requireEqualSettings(context, [...view.members, member], limits ? [LIMITS] : []);
       await requireSameMode(view, member);
       const mixed = mixedModeProblem(await readDurableNodes([...view.members, member]));
       if (mixed !== null) report.warning(`${mixed}.`);
       const role = primary === null ? 'a primary without slots' : `a replica of ${primary.name}`;
       report.step(`${member.name} becomes ${role} in the cluster of ${formatAddress(seed)}`);
+      if (limits) await copyLimits(context, limits, member);
       if (context.dryRun) return true;
       // A replica gets the function libraries from its primary.
       if (primary === null) await copyFunctions(context, await servingPrimary(context, view), member);

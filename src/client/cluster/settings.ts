@@ -4,6 +4,7 @@ import { NodeError } from '../errors.js';
 import { readSetting } from '../info.js';
 import { type ComparedNode, compareDefinitions, describeDifference } from './differences.js';
 import { configuredDatabases } from './keys.js';
+import { findOversubscribed, LIMITS } from './limits.js';
 import type { Member } from './view.js';
 
 interface SharedSettings {
@@ -18,6 +19,7 @@ const COMMON = [
   'appendonly',
   'backup-to',
   'cluster-node-timeout',
+  LIMITS,
   'maxmemory-policy',
   'min-replicas-to-write',
   'noeviction-databases',
@@ -54,12 +56,20 @@ export async function compareNodes(
   return [...errors, ...warnings, ...(await compareDefinitions(nodes))];
 }
 
-/** @throws NodeError */
+/**
+ * @param ignored the settings that the caller is about to make equal
+ * @throws NodeError
+ */
 export async function compareSettings(
   members: readonly ComparedNode[],
   deployment: Deployment = 'cluster',
+  ignored: readonly string[] = [],
 ): Promise<SettingFindings> {
-  if (members.length < 2) return { errors: [], warnings: [] };
+  const oversubscribed = await findOversubscribed(
+    members,
+    deployment === 'cluster' ? 'cluster-databases' : 'databases',
+  );
+  if (members.length < 2) return { errors: [], warnings: oversubscribed };
   const timeouts = await Promise.all(
     members.map(({ connection }) => readSetting(connection, 'cluster-node-timeout')),
   );
@@ -68,7 +78,8 @@ export async function compareSettings(
   const readable = members.filter((member) => !unreadable.includes(member));
   const differences = async (names: readonly string[]) =>
     (await Promise.all(names.map((name) => difference(readable, name)))).filter((text) => text !== null);
-  const warnings = await differences(SHARED[deployment].should);
+  const should = SHARED[deployment].should.filter((name) => !ignored.includes(name));
+  const warnings = [...(await differences(should)), ...oversubscribed];
   if (unreadable.length > 0)
     warnings.push(
       `Settings not compared: CONFIG GET is refused by ${unreadable.map(({ name }) => name).join(' ')}`,
@@ -91,6 +102,7 @@ export async function databaseProblem(
 /** The value on a server that predates the parameter, or was built without it. */
 const IMPLIED: Readonly<Record<string, string>> = {
   'cluster-databases': '1',
+  [LIMITS]: '',
   'noeviction-databases': '',
   'tls-cluster': 'no',
   'value-compression': 'no',
