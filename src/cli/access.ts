@@ -163,11 +163,15 @@ export function expandUrl<T extends ServerOptions>(options: T): T {
 
 /** Reads an argument that names a server: host:port or a URL. `db` is 0 or missing. @throws ToolError */
 export function parseServer(text: string): Partial<ServerOptions> {
-  if (text.includes('@') || text.includes('://')) {
-    const options = parseUrl(text.includes('://') ? text : `valkey://${text}`);
-    if (options.db) throw new ToolError('The URL must not name a database: this command covers all of them.');
-    return options;
-  }
+  const options = parseServerWithDatabase(text);
+  if (options.db) throw new ToolError('The URL must not name a database: this command covers all of them.');
+  return options;
+}
+
+/** As parseServer(), for a command that can work on one database. @throws ToolError */
+export function parseServerWithDatabase(text: string): Partial<ServerOptions> {
+  if (text.includes('://')) return parseUrl(text);
+  if (text.includes('@')) return parseUrl(`valkey://${text}`);
   const address = parseAddress(text);
   if (address === null) throw new ToolError(`'${text}' is not host:port`);
   return address;

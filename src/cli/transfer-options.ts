@@ -1,10 +1,13 @@
 /** The options that the imports and the restores share. */
 
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { ToolError } from '../client/errors.js';
-import type { Policy } from '../transfer/policy.js';
+import type { DatabasePair, Policy } from '../transfer/policy.js';
+import type { Confinement } from '../transfer/server/shard.js';
+import { count } from './arguments.js';
 
 export interface TransferOptions {
+  readonly db?: DatabasePair;
   readonly keepExisting?: boolean;
   readonly skipUnsupported?: boolean;
   readonly flush?: boolean;
@@ -12,6 +15,40 @@ export interface TransferOptions {
   /** False for --no-undo. */
   readonly undo?: boolean;
   readonly undoDir?: string;
+}
+
+function databasePair(text: string): DatabasePair {
+  const [, from, to = from] = /^(\d+)(?::(\d+))?$/.exec(text) ?? [];
+  if (from === undefined || to === undefined)
+    throw new InvalidArgumentError('Expected the number of a database, or two numbers such as 3:7.');
+  return { from: count(from), to: count(to) };
+}
+
+export const addDatabaseOption = (command: Command): Command =>
+  command.option(
+    '--db <from[:to]>',
+    'only this database, and no functions; it can get another number on the target',
+    databasePair,
+  );
+
+export const confinementOf = (
+  side: 'source' | 'target',
+  pair: DatabasePair | undefined,
+): Confinement | null =>
+  pair === undefined ? null : { db: side === 'source' ? pair.from : pair.to, as: pair.to };
+
+/** A URL's database alone does not say which one the other side has. @throws ToolError */
+export function checkUrlDatabase(
+  side: 'source' | 'target',
+  db: number,
+  pair: DatabasePair | undefined,
+): void {
+  if (db === confinementOf(side, pair)?.db) return;
+  const remedy =
+    pair === undefined
+      ? `Add --db ${db} or --db FROM:TO for one database, or leave it out of the URL for all`
+      : `That contradicts --db ${pair.from}:${pair.to}`;
+  throw new ToolError(`The URL of the ${side} names database ${db}. ${remedy}.`);
 }
 
 export const addUndoOptions = (command: Command): Command =>
@@ -30,6 +67,7 @@ export function checkUndoOptions({ flush, replace, undo, undoDir }: TransferOpti
 }
 
 export function policyOf({
+  db,
   flush,
   replace,
   keepExisting,
@@ -38,5 +76,12 @@ export function policyOf({
   undoDir,
 }: TransferOptions): Policy {
   const onConflict = replace ? 'replace' : keepExisting ? 'keep' : 'refuse';
-  return { onConflict, onUnsupported: skipUnsupported ? 'skip' : 'refuse', flush, undo, undoDir };
+  return {
+    onConflict,
+    onUnsupported: skipUnsupported ? 'skip' : 'refuse',
+    database: db,
+    flush,
+    undo,
+    undoDir,
+  };
 }

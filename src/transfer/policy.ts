@@ -1,5 +1,11 @@
 /** What a transfer may do, and what it does about an obstacle. */
 
+/** One database of the source, and its number on the target. */
+export interface DatabasePair {
+  readonly from: number;
+  readonly to: number;
+}
+
 export interface Policy {
   /** For a key or function library that the target already has. */
   readonly onConflict: 'refuse' | 'keep' | 'replace';
@@ -7,6 +13,10 @@ export interface Policy {
   readonly onUnsupported: 'refuse' | 'skip' | 'fail-last';
   /** Empties the target first. */
   readonly flush?: boolean | undefined;
+  /** Covers only this database, and so no function library. The source and the target must be confined to it. */
+  readonly database?: DatabasePair | undefined;
+  /** The source may have no keys in `database`. */
+  readonly allowsEmptySource?: boolean | undefined;
   /** A URL names database 0, so the user does not expect a deletion in any other. */
   readonly onlyDatabaseZero?: boolean | undefined;
   /**
@@ -28,3 +38,6 @@ export interface Policy {
 }
 
 export const deletes = ({ flush, onConflict }: Policy): boolean => flush === true || onConflict === 'replace';
+
+export const flushCommand = ({ database, onlyDatabaseZero }: Policy): string =>
+  database || onlyDatabaseZero ? 'FLUSHDB' : 'FLUSHALL';

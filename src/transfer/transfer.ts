@@ -4,6 +4,7 @@
  */
 
 import { once } from 'node:events';
+import { check } from '../base/check.js';
 import { counted } from '../base/counted.js';
 import { RefusalError, ToolError } from '../client/errors.js';
 import type { DataRecord } from '../native/import.js';
@@ -12,10 +13,17 @@ import { firstFailure, type Replication } from './follow/replication.js';
 import { deletes, type Policy } from './policy.js';
 import { Findings, interleaved, type Report } from './report.js';
 import { type Safeguard, UndoCopy } from './save/undo-copy.js';
-import { type Activity, countEvictions, readActivity } from './server/activity.js';
+import {
+  type Activity,
+  activityBetween,
+  countEvictions,
+  describeWrites,
+  readActivity,
+} from './server/activity.js';
 import type { Deployment } from './server/deployment.js';
 import { EvictionGuard, MemoryError, payloadMemory } from './server/eviction-guard.js';
 import { libraryName } from './server/library.js';
+import { exemptFromLimits } from './server/limits.js';
 import { announceImport, requireNoOppositeImport, requireNoOtherImport } from './server/other-imports.js';
 import { Replicas } from './server/replicas.js';
 import { type CompactionRule, isSeries, readRules } from './server/series.js';
@@ -70,7 +78,9 @@ export class Transfer {
 
   /** It writes nothing. @throws ToolError if the transfer cannot succeed */
   static async check(source: Source, target: Deployment, policy: Policy, report: Report): Promise<Transfer> {
+    check(target.confinement?.db === policy.database?.to, "the target is confined to the policy's database");
     await target.addPrimariesWithoutSlots();
+    await target.each(exemptFromLimits);
     const evictionsAtStart = {
       source: await countEvictions(source.server),
       target: await countEvictions(target),
@@ -180,9 +190,9 @@ export class Transfer {
     const abort = new AbortController();
     const { signal } = abort;
     failure.catch((error: unknown) => abort.abort(error));
-    // A target with clients is written from files that no flush can reach.
+    // A target with clients is written from files that no flush can reach, and FLUSHDB saves no file.
     const saveSource = (directory: string) =>
-      policy.expectsClients ? undefined : source.saveIn?.(directory, signal);
+      policy.expectsClients || policy.database ? undefined : source.saveIn?.(directory, signal);
     return UndoCopy.save(target, report, {
       undoDir: policy.undoDir,
       signal,
@@ -254,7 +264,10 @@ export class Transfer {
   /** How many of the first records the target takes without evicting a key that is in no copy. At least one. @throws MemoryError */
   async #reserve(records: readonly DataRecord[]): Promise<number> {
     const { target, policy } = this;
-    const hasUnsavedKeys = policy.expectsClients || !(this.facts.targetWasEmpty || deletes(policy));
+    const hasUnsavedKeys =
+      policy.expectsClients ||
+      policy.database !== undefined ||
+      !(this.facts.targetWasEmpty || deletes(policy));
     if (!this.plan.mayNotFit || !hasUnsavedKeys) return records.length;
     for (const [i, { kind, key, data }] of records.entries()) {
       const guard = kind === 'key' && this.#evictionGuards[target.shards.indexOf(target.shardOf(key))];
@@ -289,10 +302,7 @@ export class Transfer {
     if (differences.count > 0) {
       if (!policy.expectsClients)
         throw new ToolError(`Verification failed. Differences: ${differences.count}.`);
-      await this.#explainDifferences(lines, differences.count, {
-        ...before,
-        writes: before.writes + writer.sentCommands,
-      });
+      await this.#explainDifferences(lines, differences.count, before, writer);
     }
     this.#requireNoRefusals(writer);
     this.#phase = 'verified';
@@ -304,16 +314,21 @@ export class Transfer {
   }
 
   /** The target has acknowledged every key. So a difference is a fault only if no client or eviction explains it. */
-  async #explainDifferences(lines: readonly string[], count: number, before: Activity): Promise<void> {
+  async #explainDifferences(
+    lines: readonly string[],
+    count: number,
+    before: Activity,
+    writer: Writer,
+  ): Promise<void> {
     const { target, report } = this;
     const after = await readActivity(target);
-    const [writes, evictions] = [after.writes - before.writes, after.evictions - before.evictions];
+    const { writes, flushes, evictions } = activityBetween(before, after, writer.sentCommands);
     const summary = `Keys that differ from the backup: ${count}.`;
-    if (after.flushes > before.flushes) throw new ToolError(`${summary} The target was flushed meanwhile.`);
+    if (flushes > 0) throw new ToolError(`${summary} The target was flushed meanwhile.`);
     if (writes <= 0 && evictions <= 0) throw new ToolError([...lines, summary].join('\n'));
     for (const line of lines) report.line(line);
     report.warning(
-      `${summary} Meanwhile clients have made ${counted(Math.max(0, writes), 'write')}, and the target has evicted ${counted(evictions, 'key')}.`,
+      `${summary} Meanwhile clients have made ${describeWrites(target, writes)}, and the target has evicted ${counted(evictions, 'key')}.`,
     );
     if (evictions > 0) for (const { name } of target.shards) report.line(this.#memoryAdvice(name));
   }

@@ -83,7 +83,9 @@ class Verifier {
     const within = this.#deadlineErrorMs > 0 ? ` (to within ${this.#deadlineErrorMs} ms)` : '';
     const compared = ['values', `deadlines${within}`, 'field deadlines', 'stream groups'];
     const notCompared: string[] = [];
-    if (libraries !== null && (await this.#compareLibraries(libraries))) compared.push('function libraries');
+    if (writer.policy.database !== undefined) notCompared.push('other databases, and function libraries');
+    else if (libraries !== null && (await this.#compareLibraries(libraries)))
+      compared.push('function libraries');
     else notCompared.push('function libraries, because FUNCTION LIST was refused');
     if (targetWasEmpty) compared.push(server === null ? 'the number of keys' : 'the set of keys');
     else notCompared.push('keys that only the target has, because it was not empty');

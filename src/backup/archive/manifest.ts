@@ -6,7 +6,8 @@ import { hash, randomBytes } from 'node:crypto';
 import type { Slots } from '../../base/slots.js';
 import { BackupError } from '../store/store.js';
 
-const FORMAT = 1;
+/** Format 2 adds `database`. Only manifests with that field have it, so that earlier releases refuse just those. */
+const FORMAT = 2;
 export const MANIFEST = 'manifest.json';
 export const CHAIN_NAME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-[0-9a-f]{12}$/;
 /** The only files that retention deletes. */
@@ -93,6 +94,8 @@ export interface ChainHeader extends Origin {
   readonly baseFormat: 'rdb' | 'aof';
   /** The time until the next snapshot was due; null if the chain has a log. */
   readonly snapshotIntervalMs: number | null;
+  /** For an undo copy of one database. A restore of it changes no other. */
+  readonly database?: number | undefined;
 }
 
 /** The part of a manifest that the main thread keeps current. */
@@ -140,7 +143,8 @@ export const startOfChain = (name: string): number =>
 export const formatTime = (time: number): string => new Date(time).toISOString().replace(/\.\d+/, '');
 
 export function encodeManifest(chain: Manifest): Buffer {
-  return Buffer.from(`${JSON.stringify({ format: FORMAT, sha256: sha256(JSON.stringify(chain)), chain })}\n`);
+  const format = chain.database === undefined ? 1 : FORMAT;
+  return Buffer.from(`${JSON.stringify({ format, sha256: sha256(JSON.stringify(chain)), chain })}\n`);
 }
 
 /** `path` is for messages. @throws BackupError */
@@ -166,7 +170,7 @@ export function decodeManifest(bytes: Buffer, name: string, path: string): Manif
 export function decodeSummary(bytes: Buffer, name: string, path: string): ChainSummary {
   const chain = decodeWithoutParts(bytes, name) ?? decodeManifest(bytes, name, path);
   const { kind, id, shard, run, follows, replicated, otherShard } = chain;
-  const { snapshotIntervalMs, spans, peers, flushes, storedBytes } = chain;
+  const { snapshotIntervalMs, database, spans, peers, flushes, storedBytes } = chain;
   return {
     name,
     kind,
@@ -177,6 +181,7 @@ export function decodeSummary(bytes: Buffer, name: string, path: string): ChainS
     replicated,
     otherShard,
     snapshotIntervalMs,
+    database,
     spans,
     peers,
     flushes,

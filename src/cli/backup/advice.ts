@@ -7,13 +7,13 @@ import { flushedDatabases, type SelectOptions } from './select.js';
 /** @param isOwnBackup the target writes this backup, whose newest data will be those of the unfinished restore */
 export function howToContinue(
   pieces: readonly Piece[],
-  { at, beforeFlush, flush }: SelectOptions & { readonly flush?: boolean },
+  { at, beforeFlush, flush, db }: SelectOptions & { readonly flush?: boolean },
   { isOwnBackup, isFlushed }: { isOwnBackup: boolean; isFlushed: boolean },
 ): string {
   const changes: string[] = [];
   if (isOwnBackup || beforeFlush || (at ?? 'latest') !== 'latest')
     changes.push(` with --at ${formatTime(secondOf(pieces))}`);
-  const needsFlush = flush && beforeFlush && pieces.some((piece) => flushedDatabases(piece) !== null);
+  const needsFlush = flush && beforeFlush && !db && pieces.some((piece) => flushedDatabases(piece) !== null);
   if (flush && isFlushed && !needsFlush) changes.push(' without --flush');
   const note = needsFlush ? ' Only --flush restores all databases, and it empties the target again.' : '';
   return `Run it again${changes.join(' and')} to continue.${note}`;

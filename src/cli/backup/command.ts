@@ -7,7 +7,7 @@ import { packageRoot } from '../../base/package-root.js';
 import { addAccessOptions } from '../access.js';
 import { positive } from '../arguments.js';
 import { compileCached } from '../launch/code-cache.js';
-import { addUndoOptions } from '../transfer-options.js';
+import { addDatabaseOption, addUndoOptions } from '../transfer-options.js';
 import type { ListOptions } from './list.js';
 import type { NowOptions } from './now.js';
 import type { RestoreOptions } from './restore.js';
@@ -20,6 +20,7 @@ Examples:
   kvasir backup restore /mnt/backups --dir data --at '10 minutes ago'
   kvasir backup restore s3://bucket/prefix 10.0.0.1:6379 --before-flush
   kvasir backup restore /mnt/backups 10.0.0.1:6379 --at 14:05 --match 'user:*' --replace
+  kvasir backup restore /mnt/backups 10.0.0.1:6379 --at 14:05 --db 7 --flush
 `;
 
 export function addBackupCommand(program: Command): void {
@@ -84,13 +85,13 @@ export function addBackupCommand(program: Command): void {
     .option('--replace', 'overwrite keys and function libraries that the target already has')
     .option('--keep-existing', 'restore only the keys and function libraries that the target lacks')
     .option('--dry-run', 'load and check the backup, and print the plan without changing anything')
-    .option('--flush', 'first delete all keys and search indexes of the target, in all databases')
+    .option('--flush', 'first delete all keys and search indexes of the target, or of its database in --db')
     .option('--timeout <ms>', 'timeout for connecting to the target and for each reply', positive, 60_000)
     .addHelpText('after', HELP)
     .action((source: string, target: string | undefined, options: RestoreOptions) =>
       withTools('load', ({ runRestore }) => runRestore(source, target, options)),
     );
-  addUndoOptions(restore);
+  addUndoOptions(addDatabaseOption(restore));
   addAccessOptions(restore.optionsGroup('Connection to the target:'));
 }
 

@@ -27,10 +27,16 @@ import { describeKey } from '../../transfer/server/key-state.js';
 import { libraryConflict, libraryName } from '../../transfer/server/library.js';
 import { RdbFile, type RdbSelection } from '../../transfer/sources/rdb-file.js';
 import { Writer } from '../../transfer/write/writer.js';
-import { type AccessOptions, endpointOf, parseServer, withAskedPassword } from '../access.js';
+import { type AccessOptions, endpointOf, parseServerWithDatabase, withAskedPassword } from '../access.js';
 import { runUntilSignal } from '../interruption.js';
 import type { Report } from '../report.js';
-import { checkUndoOptions, policyOf, type TransferOptions } from '../transfer-options.js';
+import {
+  checkUndoOptions,
+  checkUrlDatabase,
+  confinementOf,
+  policyOf,
+  type TransferOptions,
+} from '../transfer-options.js';
 import { howToContinue } from './advice.js';
 import {
   createAof,
@@ -58,7 +64,7 @@ import {
 } from './select.js';
 import { findPrimary } from './target.js';
 
-export interface RestoreOptions extends SelectOptions, AccessOptions, TransferOptions {
+export interface RestoreOptions extends Omit<SelectOptions, 'db'>, AccessOptions, TransferOptions {
   readonly dir?: string;
   readonly match?: readonly string[];
   readonly dryRun?: boolean;
@@ -110,11 +116,12 @@ export async function restore(
       '--flush and --dir need all shards, but only some were flushed in that second. Use --at without --before-flush.',
     );
   if (options.beforeFlush && (flush || replace)) requireNamedFlush(pieces[0]!, options.at);
+  const saved = pieces[0]!.chain.database;
   const job = {
     store: archive.store,
     pieces,
     writers: new Set(chains.map(({ id }) => id)),
-    options,
+    options: saved === undefined ? options : { db: { from: saved, to: saved }, ...options },
     config,
     tierDir: options.tierDir,
     report,
@@ -124,32 +131,36 @@ export async function restore(
 
 async function fillTarget(name: string, job: Job): Promise<void> {
   const { options, report } = job;
-  const { db, ...server } = parseServer(name);
+  const { db, ...server } = parseServerWithDatabase(name);
   const overwrites = Boolean(options.flush || options.replace);
   if (server.host === undefined && overwrites)
     throw new ToolError('With --flush or --replace, the URL of the target must name its host.');
-  if (db !== undefined)
-    throw new ToolError('A restore covers all databases. Leave the database out of the URL.');
-  const endpoint = endpointOf(await withAskedPassword({ ...server, ...options }));
+  if (db !== undefined) checkUrlDatabase('target', db, options.db);
+  const { db: pair, ...given } = options;
+  const confinement = confinementOf('target', pair);
+  const endpoint = endpointOf(await withAskedPassword({ ...server, ...given }));
   // A wrong address or password shows before the download.
-  await findPrimary(endpoint);
+  await findPrimary(endpoint, confinement);
   const parent = await temporaryParent(job.store, job.pieces);
   await withScratchDirectory(parent, async (scratch) => {
     const { file, strays } = await replayAll(
       job,
       scratch,
-      options.beforeFlush && !options.flush ? flushedDatabases : undefined,
+      options.beforeFlush && !options.flush && pair === undefined ? flushedDatabases : undefined,
     );
     const fill = async (target: Deployment): Promise<void> => {
-      const allowsEviction = options.flush || (await target.keyCounts()).keys === 0;
+      const allowsEviction = pair === undefined && (options.flush || (await target.keyCounts()).keys === 0);
       const infos = await target.each((shard) => shard.info('backup'));
       const isOwnBackup = infos.some(({ backup_id: id = '' }) => job.writers.has(id));
-      const selected = file.filter(await libraryFilter(target, job, isOwnBackup));
+      const selected =
+        pair === undefined ? file.filter(await libraryFilter(target, job, isOwnBackup)) : file.confine(pair);
       const policy: Policy = {
         ...policyOf(options),
         onUnsupported: 'fail-last',
         undoDir: options.undoDir ?? parent,
         allowsEviction,
+        // The undo must be able to empty a database again.
+        allowsEmptySource: pair?.from === pair?.to && pair?.to === job.pieces[0]!.chain.database,
         conflictRemedy: CONFLICT_REMEDY,
       };
       const transfer = await planRestore(selected, target, policy, report);
@@ -182,8 +193,8 @@ async function fillTarget(name: string, job: Job): Promise<void> {
           `Not restored, because the target has another value: ${counted(differing, 'key')}. A queue or counter among them may not match the restored keys; restore it with --replace --match while its clients are stopped.`,
         );
     };
-    await findPrimary(endpoint)
-      .then((primary) => Deployment.use(primary, fill))
+    await findPrimary(endpoint, confinement)
+      .then((primary) => Deployment.use(primary, fill, confinement))
       .finally(() => file.close());
   });
 }
@@ -224,27 +235,30 @@ async function writeDirectory(dir: string, job: Job): Promise<void> {
     const install = (server: ScratchServer): number => {
       const keys = countKeys(server);
       if (keys === 0 && options.match !== undefined) throw new ToolError(NO_MATCH);
+      if (keys === 0 && options.db !== undefined)
+        throw new ToolError(`The backup has no keys in database ${options.db.from}. Nothing was written.`);
       if (keys === 0) report.warning(NO_KEYS);
       if (options.dryRun) return keys;
       report.step('Saving');
       installFiles(server.save(), scratch, dir, names);
       return keys;
     };
-    if (chain.kind !== 'cluster' && options.match === undefined)
+    if (chain.kind !== 'cluster' && options.match === undefined && options.db === undefined)
       return replay(pieces[0]!, { ...job, scratch }, install);
     const { file, footprints } = await replayAll(job, scratch);
     const databases = manifests.flatMap(({ settings }) => [
       settings.databases,
       settings['cluster-databases'],
     ]);
-    const lines = [['databases', `${Math.max(...databases.map(Number))}`]];
+    const lines = [['databases', `${Math.max(...databases.map(Number), (options.db?.to ?? 0) + 1)}`]];
     report.step('Collecting the keys');
     const recorded = manifests.map(recordedTier).find((one) => one !== null);
     const tier = recorded ? placeMergedTier(recorded, footprints, { ...job, scratch }) : null;
     return withScratchServer({ directory: scratch, chain, lines, time, tier }, async (server) => {
       await Deployment.use(server.endpoint, async (target) => {
         const writer = new Writer(target, policyOf({}), { deletions: null, isFollowing: false, report });
-        for await (const records of file.records(true)) await writer.write(records);
+        const selected = options.db === undefined ? file : file.confine(options.db);
+        for await (const records of selected.records(true)) await writer.write(records);
         for (const refusal of writer.libraries.refusals.values()) throw refusal;
       });
       return install(server);

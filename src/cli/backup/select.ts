@@ -16,6 +16,8 @@ export interface SelectOptions {
   readonly chain?: string;
   readonly at?: string;
   readonly beforeFlush?: boolean;
+  /** --before-flush ignores the flushes of other databases. */
+  readonly db?: { readonly from: number };
 }
 
 export interface Archive extends Catalog {
@@ -92,7 +94,7 @@ export function selectPieces(
   if (time !== Infinity) report.line(`'${options.at}' is ${describeTime(time)}.`);
   const timeline = new Timeline(chains);
   const plan = options.beforeFlush
-    ? refuseClones(planBeforeFlush(chains, time, report), timeline)
+    ? refuseClones(planBeforeFlush(chains, time, options.db?.from, report), timeline)
     : timeline.plan(time);
   const unreadable = archive.unreadable.filter(({ name }) => startOfChain(name) <= time);
   const problems = unreadable.map(({ problem }) => problem);
@@ -147,19 +149,27 @@ function refuseClones(plan: Plan, timeline: Timeline): Plan {
 }
 
 /** In a cluster, the plan has only the shards that were flushed in the second of the last flush. */
-function planBeforeFlush(chains: readonly ChainSummary[], time: number, report: Report): Plan {
+function planBeforeFlush(
+  chains: readonly ChainSummary[],
+  time: number,
+  db: number | undefined,
+  report: Report,
+): Plan {
   // The flushes of one second count as one, because --at cannot tell them apart.
   const candidates = chains
     .flatMap((chain) => {
-      const second = chain.flushes.findLast((flush) => flush.second * 1000 <= time)?.second;
-      const [flush, ...later] = chain.flushes.filter((one) => one.second === second);
+      const flushes = chain.flushes.filter((flush) => db === undefined || (flush.db ?? db) === db);
+      const second = flushes.findLast((flush) => flush.second * 1000 <= time)?.second;
+      const [flush, ...later] = flushes.filter((one) => one.second === second);
       return flush === undefined ? [] : [{ chain, flush, later, until: chain.spans.at(-1)!.to }];
     })
     .sort((a, b) => a.flush.second - b.flush.second || a.later.length - b.later.length || a.until - b.until)
     .reverse();
   const [last] = candidates;
   if (last === undefined)
-    throw new ToolError(`The backup has no flush${time === Infinity ? '' : ' up to that time'}.`);
+    throw new ToolError(
+      `The backup has no flush${db === undefined ? '' : ` of database ${db}`}${time === Infinity ? '' : ' up to that time'}.`,
+    );
   const { flush, later } = last;
   const to = flush.second * 1000;
   report.line(

@@ -1,17 +1,18 @@
 /** `kvasir cluster call` and `kvasir cluster set-timeout`: send the same request to many nodes. */
-import { ReplyError } from '../../base/reply-reader.js';
 import type { Address } from '../../client/address.js';
 import type { NodeState } from '../../client/cluster/node-state.js';
 import { ClusterView, type Member, reopen } from '../../client/cluster/view.js';
 import { Connection } from '../../client/connection.js';
-import { NodeError } from '../../client/errors.js';
+import { selectDatabase } from '../../client/select.js';
 import { FRAMES } from '../shell/frame.js';
 import { callNodes, reportEach } from './call-nodes.js';
 import type { Context } from './context.js';
+import { saveSettings } from './node-settings.js';
 
 export interface CallOptions {
   readonly onlyPrimaries?: boolean;
   readonly onlyReplicas?: boolean;
+  readonly db?: number;
 }
 
 export function runCall(
@@ -22,8 +23,18 @@ export function runCall(
 ): Promise<boolean> {
   const selected = ({ replica }: NodeState): boolean =>
     !(replica ? options.onlyPrimaries : options.onlyReplicas);
-  context.report.step(`Calling ${words.join(' ')}`);
-  const open = (address: Address) => Connection.openWith(address, context.access, FRAMES);
+  const { db } = options;
+  context.report.step(`Calling ${words.join(' ')}${db === undefined ? '' : ` in database ${db}`}`);
+  const open = async (address: Address) => {
+    const connection = await Connection.openWith(address, context.access, FRAMES);
+    try {
+      if (db !== undefined) await selectDatabase(connection, db);
+      return connection;
+    } catch (error) {
+      connection.close();
+      throw error;
+    }
+  };
   const targetOf = (member: Member) => ({ name: member.name, open: () => reopen(member, open) });
   return onEachNode(context, seed, selected, (members) =>
     callNodes(context.report, members.map(targetOf), words, 0),
@@ -37,13 +48,9 @@ export function runSetTimeout(context: Context, seed: Address, milliseconds: num
     seed,
     () => true,
     (members) =>
-      reportEach(context.report, members, async ({ connection, name }) => {
-        await connection.ask(['CONFIG', 'SET', 'cluster-node-timeout', milliseconds]);
-        const saved = await connection.request(['CONFIG', 'REWRITE']);
-        if (!(saved instanceof ReplyError)) return 'OK';
-        if (saved.message.includes('without a config file'))
-          return 'OK until it restarts (no configuration file)';
-        throw new NodeError(name, `set, but not saved: ${saved.message}`);
+      reportEach(context.report, members, async (member) => {
+        await member.connection.ask(['CONFIG', 'SET', 'cluster-node-timeout', milliseconds]);
+        return (await saveSettings(member)) ? 'OK' : 'OK until it restarts (no configuration file)';
       }),
   );
 }

@@ -6,6 +6,7 @@ import {
   addAccessOptions,
   endpointOf,
   parseServer,
+  parseServerWithDatabase,
   withAskedPassword,
 } from '../access.js';
 import { address, count, integer, port, positive } from '../arguments.js';
@@ -88,9 +89,10 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
     server: string,
     given: T,
     work: (context: Context, seed: Address, options: T) => Promise<boolean>,
+    parse = parseServer,
   ) =>
     runTool(screen.err, async () => {
-      const options = await withAskedPassword({ ...parseServer(server), ...given });
+      const options = await withAskedPassword({ ...parse(server), ...given });
       const { address: seed, access } = endpointOf(options);
       const { wait, dryRun = false, yes = false } = options;
       return work(
@@ -216,7 +218,7 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
     .addOption(new Option('--by <measure>', 'what to even out').choices(MEASURES).default('slots'))
     .option(
       '--sample-keys <n>',
-      `with --by memory: keys to measure per slot (default: ${DEFAULT_SAMPLE_KEYS})`,
+      `with --by memory and Valkey nodes: keys to measure per slot (default: ${DEFAULT_SAMPLE_KEYS})`,
       positive,
     )
     .option(
@@ -261,8 +263,14 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
     .argument('<command...>', 'the command; put -- before it if an argument starts with a dash')
     .addOption(new Option('--only-primaries', 'skip the replicas').conflicts('onlyReplicas'))
     .option('--only-replicas', 'skip the primaries')
+    .option('-n, --db <number>', 'run it in this database; also as the path of a URL', count)
     .action((server: string, words: string[], options: CommonOptions & CallOptions) =>
-      run(server, options, (context, seed) => runCall(context, seed, words, options)),
+      run(
+        server,
+        options,
+        (context, seed, merged) => runCall(context, seed, words, merged),
+        parseServerWithDatabase,
+      ),
     );
 
   add('set-timeout', 'set and save cluster-node-timeout on every node', true)

@@ -50,6 +50,13 @@ export async function readMembers(
   return { group, endpoints };
 }
 
+/** @throws ToolError */
+export async function groupPrimary(member: Endpoint): Promise<Endpoint> {
+  const { group, endpoints } = await readMembers(member);
+  if (group.primary === null) throw new ToolError(`The group has no primary: ${group.reason}.`);
+  return endpoints.get(group.primary.id)!;
+}
+
 export function describeNode(node: GroupNode): string {
   const { role, health, inSync, isVoter } = node;
   const state = health !== 'up' ? ['down'] : role === 'replica' ? [inSync ? 'in sync' : 'not in sync'] : [];

@@ -7,7 +7,7 @@ import {
   type Endpoint,
   endpointOf,
   optionsOfSide,
-  parseServer,
+  parseServerWithDatabase,
   withAskedPassword,
   withoutCredentials,
 } from '../access.js';
@@ -29,7 +29,7 @@ export async function parseEndpoint(
   text: string,
   options: AccessOptions & { readonly flush?: boolean; readonly replace?: boolean },
 ): Promise<Endpoint> {
-  const { password, tls, ...server } = parseServer(text);
+  const { password, tls, ...server } = parseServerWithDatabase(text);
   // A script's redis://$HOST looks like this if the variable is not set.
   if (side === 'target' && server.host === undefined && (options.flush || options.replace))
     throw new ToolError('With --flush or --replace, the URL of the target must name its host.');

@@ -14,11 +14,12 @@ import {
 import { Config } from '../../config/config.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord, NeedTarget } from '../../native/import.js';
-import type { KeysNeed } from '../../native/room.js';
+import type { KeysNeed, MemorySpace } from '../../native/room.js';
 import { decodeStrings } from '../../search/records.js';
 import type { Policy } from '../policy.js';
 import type { Deployment } from '../server/deployment.js';
 import { readIndexes } from '../server/indexes.js';
+import { KeySet } from '../server/key-set.js';
 import { hasExpired, NO_DEADLINE } from '../server/key-state.js';
 import type { KeyName, Shard } from '../server/shard.js';
 import { readMemoryUsage } from '../server/value-reader.js';
@@ -86,6 +87,8 @@ export class MemoryForecast extends RecordNeed {
 
 interface Budget {
   readonly room: Room;
+  /** What the keys can use: the free room, and what a flush adds to it. */
+  readonly space: MemorySpace;
   readonly keys: RecordNeed;
   /** The shard encodes values as this program does. */
   readonly sameEncodings: boolean;
@@ -114,7 +117,6 @@ export class Capacity {
   private constructor(
     private readonly source: Deployment | null,
     private readonly target: Deployment,
-    private readonly flush: boolean,
     private readonly budgets: ReadonlyMap<Shard, Budget>,
   ) {}
 
@@ -137,6 +139,7 @@ export class Capacity {
       const maxmemory = Number((await shard.info('memory')).maxmemory);
       budgets.set(shard, {
         room,
+        space: flush ? await spaceAfterFlush(target, shard, room) : room.free,
         keys,
         sameEncodings,
         occupied,
@@ -146,7 +149,7 @@ export class Capacity {
         maxmemory,
       });
     }
-    return budgets.size === 0 ? null : new Capacity(source, target, flush, budgets);
+    return budgets.size === 0 ? null : new Capacity(source, target, budgets);
   }
 
   addIndex(record: DataRecord): void {
@@ -180,8 +183,7 @@ export class Capacity {
     // The estimate's error is no reason to try if a failure would leave clients with a part of the keys.
     const isStrict = expectsClients && !allowsEviction;
     for (const budget of this.budgets.values()) {
-      const { room, keys, sameEncodings, otherBytes, loggedBytes, largestPayload, maxmemory } = budget;
-      const space = this.flush ? room.flushed : room.free;
+      const { room, space, keys, sameEncodings, otherBytes, loggedBytes, largestPayload, maxmemory } = budget;
       const { result, otherKeys } = keys;
       const decoded = needIn(room, result, loggedBytes);
       const need = {
@@ -212,6 +214,18 @@ export class Capacity {
     }
     return verdict;
   }
+}
+
+/** The flush of one database frees only its own keys. */
+async function spaceAfterFlush(target: Deployment, shard: Shard, room: Room): Promise<MemorySpace> {
+  if (shard.confinement === null) return room.flushed;
+  let { memory } = room.free;
+  const seen = new KeySet();
+  for await (const batch of shard.scan()) {
+    const names = batch.filter((name) => seen.add(name));
+    for (const bytes of await readMemoryUsage(target, names)) memory += bytes ?? 0;
+  }
+  return { ...room.free, memory: Math.min(memory, room.flushed.memory) };
 }
 
 async function hasDefaultEncodings(shard: Shard): Promise<boolean> {

@@ -14,7 +14,7 @@ import { describeKey, hasExpired, NO_DEADLINE } from '../server/key-state.js';
 import { libraryName } from '../server/library.js';
 import { sourceReplication } from '../server/scan.js';
 import { isSeries, readRules, ruleObstacle, UNCHECKED_RULES } from '../server/series.js';
-import { type Shard, text } from '../server/shard.js';
+import { infoFields, type Shard, text } from '../server/shard.js';
 import type { Source } from '../source.js';
 import { beyondDatabaseZero, missingDatabase, UNFINISHED_MIGRATION } from '../write/writer.js';
 import { Capacity, MemoryForecast } from './capacity.js';
@@ -52,7 +52,12 @@ export async function preflight(
   report: Report,
 ): Promise<CopyPlan> {
   report.step('Checking the source');
-  await checkServers(source.server, target, report);
+  const { database } = policy;
+  await checkServers(source.server, target, policy, report);
+  if (database !== undefined)
+    report.line(
+      `Only database ${database.from}, into database ${database.to}. Function libraries belong to no database, and are left out.`,
+    );
   const limit = policy.listsAll ? Infinity : undefined;
   const refusesUnsupported = policy.onUnsupported === 'refuse';
   const conflicts = new Findings((line) => report.error(line), limit);
@@ -119,6 +124,9 @@ export async function preflight(
     await targetCheck?.add(written);
     await capacity?.addKeys(written);
   }
+  // A mistyped number would otherwise only empty the target's database.
+  if (database !== undefined && !policy.allowsEmptySource && plan.keys === plan.expired)
+    obstacles.push(`The source has no keys in database ${database.from}.`);
   if (forecast !== null && plan.keys > 0) report.line(forecast.describe());
   if (target !== null) obstacles.push(...(await findMissing(target, plan.libraries, databases, policy)));
   const mayLiftLimits = source.mayFollow && target?.info.kvasir_version !== undefined;
@@ -181,6 +189,7 @@ async function findMissing(
 async function checkServers(
   source: Deployment | null,
   target: Deployment | null,
+  { database }: Policy,
   report: Report,
 ): Promise<void> {
   for (const side of [source, target]) {
@@ -188,6 +197,7 @@ async function checkServers(
     await side?.requireAgreement();
     await side?.requireServing();
   }
+  if (database === undefined) await source?.each(requireAllDatabases);
   const sources = await source?.each(async (shard) => (await sourceReplication(shard)).master_replid);
   if (target === null) return;
   if (target.version < OLDEST_TARGET)
@@ -199,13 +209,23 @@ async function checkServers(
     const id = info.master_replid;
     // A hosted service may report no replication ID.
     const lacksId = id === undefined || sources?.includes(undefined);
-    if ((id && sources?.includes(id)) || (source && lacksId && (await isShardOf(source, shard))))
+    const isSource = (id && sources?.includes(id)) || (source && lacksId && (await isShardOf(source, shard)));
+    if (isSource && database?.from === database?.to)
       throw new NodeError(shard.name, 'the target is the source, or its primary');
     if ((await shard.setting('import-mode')) === 'yes')
       report.warning(
         `${shard.name} is in import-mode, so its keys do not expire. Unless another import is running, run CONFIG SET import-mode no there.`,
       );
   });
+}
+
+/** Kvasir lists only the databases that the user may use. @throws NodeError */
+async function requireAllDatabases(shard: Shard): Promise<void> {
+  if (Number(infoFields(await shard.request(['INFO', 'dbstats'])).hidden_databases) > 0)
+    throw new NodeError(
+      shard.name,
+      'it has keys in databases that this user may not read. Name one database with --db.',
+    );
 }
 
 /** Whether the source has the shard's address, or lists the connection to it. */

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Argument } from '../../client/connection.js';
 import type { DataRecord } from '../../native/import.js';
-import { deletes, type Policy } from '../policy.js';
+import { deletes, flushCommand, type Policy } from '../policy.js';
 import type { Deployment } from '../server/deployment.js';
 import { EvictionGuard, hasRoomFor } from '../server/eviction-guard.js';
 import { describeKey, hasExpired, NO_DEADLINE, needsValkey9, temporaryName } from '../server/key-state.js';
@@ -26,7 +26,8 @@ const REFUSES_WRITES = /^(NOREPLICAS|MISCONF)/;
 
 /** Stores nothing, because no payload is empty. */
 async function isForbiddenKey(target: Deployment, key: string): Promise<boolean> {
-  const reply = await target.shardOf(key).request(['RESTORE', key, 0, ''], 0);
+  const shard = target.shardOf(key);
+  const reply = await shard.request(['RESTORE', key, 0, ''], shard.firstDb);
   return reply instanceof ReplyError && /^NOPERM .*\bkey/.test(reply.message);
 }
 
@@ -46,7 +47,7 @@ const refusalsIn = (shard: Shard, replies: readonly Reply[], pattern = REFUSES_C
 
 /** A server checks whether a command may run when it queues it. Returns the replies, or null if it allows no transactions. */
 async function queueAndDiscard(shard: Shard, commands: readonly Argument[][]): Promise<Reply[] | null> {
-  const canDiscard = /without MULTI/.test(`${await shard.request(['DISCARD'], 0)}`);
+  const canDiscard = /without MULTI/.test(`${await shard.request(['DISCARD'], shard.firstDb)}`);
   // Awaited, because the commands behind a refused MULTI would run.
   if (!canDiscard || (await shard.refuses(['MULTI']))) return null;
   const replies = await Promise.all(commands.map((args) => shard.request(args)));
@@ -54,9 +55,9 @@ async function queueAndDiscard(shard: Shard, commands: readonly Argument[][]): P
   return replies;
 }
 
-/** As refusalsIn(), for each shard's reply to a FLUSHALL whose argument keeps it from deleting anything. */
-async function flushRefusals(target: Deployment, pattern: RegExp): Promise<string[]> {
-  const probe = ['flushall', 'invalid'];
+/** As refusalsIn(), for each shard's reply to a flush whose argument keeps it from deleting anything. */
+async function flushRefusals(target: Deployment, policy: Policy, pattern: RegExp): Promise<string[]> {
+  const probe = [flushCommand(policy).toLowerCase(), 'invalid'];
   const refusals = await target.each(async (shard) => {
     // Queued if possible, because a call shows in MONITOR and in the command statistics.
     const replies = (await queueAndDiscard(shard, [probe])) ?? [await shard.request(probe)];
@@ -133,7 +134,7 @@ export class TargetCheck {
       obstacles.push(`The target's user may not write keys such as ${this.#forbidden}.`);
     // The other shards would be flushed, also if this one is to get no key.
     if (this.policy.flush && this.target.shards.length > 1 && obstacles.length === 0)
-      for (const refusal of await flushRefusals(this.target, REFUSES_WRITES))
+      for (const refusal of await flushRefusals(this.target, this.policy, REFUSES_WRITES))
         obstacles.push(`A shard of the target takes no writes: ${refusal}`);
     return obstacles;
   }
@@ -201,9 +202,10 @@ export class TargetCheck {
     const name = temporaryName(key, target.clustered, 'checking');
     // An empty payload still shows whether the user may run the command.
     const lacksRoom = await mayEvictFor(shard, record);
-    const reply = await shard.request(['RESTORE', name, 1, lacksRoom ? '' : data, 'ABSTTL'], 0);
+    const reply = await shard.request(['RESTORE', name, 1, lacksRoom ? '' : data, 'ABSTTL'], shard.firstDb);
     if (!(reply instanceof ReplyError)) {
-      if ((await shard.setting('import-mode')) === 'yes') await shard.request(['UNLINK', name], 0);
+      if ((await shard.setting('import-mode')) === 'yes')
+        await shard.request(['UNLINK', name], shard.firstDb);
       return [];
     }
     // A flush makes room, and the user may be allowed the real name. But only a trial shows what another server's modules read.

@@ -12,10 +12,10 @@ import { COPY_PREFIX } from './undo-copy.js';
 /** The file that a successful import leaves in its copy. It names the target. */
 const MARK = 'imported-into';
 
-/** An address alone may lead to another server next time, as a tunnel's does. */
+/** An address alone may lead to another server next time, as a tunnel's does. Each database is a target of its own. */
 export async function identityOf(target: Deployment): Promise<string> {
   const names = await target.each(async (shard) => `${shard.name} ${(await shard.info('server')).run_id}\n`);
-  return names.sort().join('');
+  return names.sort().join('') + (target.confinement === null ? '' : `database ${target.confinement.db}\n`);
 }
 
 /** The copies of the imports into this target that have succeeded so far. */

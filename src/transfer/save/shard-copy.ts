@@ -54,9 +54,10 @@ export async function saveShard(shard: Shard, context: CopyContext): Promise<num
 
 /**
  * A snapshot on disk would overwrite the server's RDB file, or share a save that lacks the latest writes. Except on Kvasir, the
- * first SYNC starts a replication backlog, which counts against maxmemory.
+ * first SYNC starts a replication backlog, which counts against maxmemory. Every snapshot has all databases.
  */
 async function allowsSnapshot(shard: Shard): Promise<boolean> {
+  if (shard.confinement !== null) return false;
   const info = await shard.info('default');
   if ((await shard.setting('repl-diskless-sync')) !== 'yes' || info.rdb_bgsave_in_progress !== '0')
     return false;
@@ -94,7 +95,7 @@ async function download(shard: Shard, path: string, { target, signal }: CopyCont
 
 function scan(shard: Shard, path: string, { target, gaps, signal }: CopyContext): Promise<void> {
   return JoinedRdb.write(path, async (rdb) => {
-    if (await shard.refuses(['FUNCTION', 'LIST']))
+    if (shard.confinement === null && (await shard.refuses(['FUNCTION', 'LIST'])))
       gaps.add(`The function libraries of ${shard.name}, which refuses FUNCTION LIST.`);
     for (const library of await shard.libraries()) await rdb.addLibrary(library);
     const indexes = await readIndexes(shard);
@@ -184,6 +185,7 @@ async function publish(
         follows: [],
         baseFormat: 'rdb',
         snapshotIntervalMs: 0,
+        database: target.confinement?.db,
       },
       coverage: {
         spans: [{ from: now, to: now, end: 0, term: 0, slots: target.slotsOf(shard), assigned }],

@@ -17,7 +17,7 @@ import { NodeError, RefusalError, ToolError } from '../../client/errors.js';
 import { megabytes } from '../../client/room.js';
 import { RdbFormatError } from '../../persistence/rdb-records.js';
 import { Findings, type Report } from '../report.js';
-import { readActivity } from '../server/activity.js';
+import { activityBetween, describeWrites, readActivity } from '../server/activity.js';
 import type { Deployment } from '../server/deployment.js';
 import { announce } from './announce.js';
 import { saveShard } from './shard-copy.js';
@@ -113,25 +113,26 @@ async function writeCopy(
   await Promise.allSettled(saves);
   const keys = (await Promise.all(saves)).reduce((sum, count) => sum + count);
   const after = await readActivity(target);
-  const [writes, evictions] = [after.writes - before.writes, after.evictions - evictionsAtStart];
+  const { writes, evictions } = activityBetween({ ...before, evictions: evictionsAtStart }, after);
   if (evictions > 0)
     report.warning(`The target has evicted ${counted(evictions, 'key')} meanwhile. The copy may lack those.`);
   if (writes > 0)
     report.warning(
-      `Clients have made ${counted(writes, 'write')} on the target meanwhile. The copy may lack those, and lacks all later ones.`,
+      `Clients have made ${describeWrites(target, writes)} on the target meanwhile. The copy may lack those, and lacks all later ones.`,
     );
   const source = await saveSource(directory);
   for (const path of [directory, dirname(directory)]) syncDirectory(Buffer.from(path));
   signal.throwIfAborted();
   const { address, access } = target.endpoint;
   const url = `${access.tls ? 'rediss://' : ''}${formatAddress(address)}`;
+  const db = target.confinement?.db;
   return [
     `The undo copy has ${counted(keys, 'key')}, and takes ${megabytes(sizeOf(directory))} in ${shellWord(directory)}`,
     ...(source === undefined
       ? []
       : [`A flush can empty the source's file. It is also there, as ${shellWord(source)}`]),
-    "To return the whole target to its state before this run, which discards all later writes, run this with the target's connection options:",
-    `  kvasir backup restore ${shellWord(directory)} ${shellWord(url)} --flush --replace`,
+    `To return ${db === undefined ? 'the whole target' : `database ${db}`} to its state before this run, which discards all later writes, run this with the target's connection options:`,
+    `  kvasir backup restore ${shellWord(directory)} ${shellWord(url)}${db === undefined ? '' : ` --db ${db}`} --flush --replace`,
   ].join('\n');
 }
 

@@ -9,7 +9,15 @@ import type { Endpoint } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { requireServing } from '../../client/info.js';
 import { openAddon } from '../../native/addon.js';
-import { infoFields, type KeyName, type Reply, type Request, Shard, text } from './shard.js';
+import {
+  type Confinement,
+  infoFields,
+  type KeyName,
+  type Reply,
+  type Request,
+  Shard,
+  text,
+} from './shard.js';
 
 /** A request for the shard that owns `key`. */
 export interface KeyRequest extends KeyName, Request {}
@@ -41,17 +49,23 @@ export class Deployment {
   /** The shard that owns each slot; null for a standalone server. */
   #owners: (Shard | undefined)[] | null = null;
   #ownersText = '';
-  readonly #databases = new Map<number, boolean>([[0, true]]);
+  readonly #databases = new Map<number, boolean>();
 
   private constructor(
     readonly endpoint: Endpoint,
     /** The server that the user named. */
     private readonly seed: Shard,
-  ) {}
+  ) {
+    this.#databases.set(seed.firstDb, true);
+  }
 
   /** Connects, runs `work` and disconnects. */
-  static async use<T>(endpoint: Endpoint, work: (deployment: Deployment) => Promise<T>): Promise<T> {
-    const seed = await Shard.open(endpoint.address, endpoint.access);
+  static async use<T>(
+    endpoint: Endpoint,
+    work: (deployment: Deployment) => Promise<T>,
+    confinement: Confinement | null = null,
+  ): Promise<T> {
+    const seed = await Shard.open(endpoint.address, endpoint.access, confinement);
     const deployment = new Deployment(endpoint, seed);
     try {
       const askedMs = Date.now();
@@ -83,7 +97,7 @@ export class Deployment {
       };
       let shard = this.shards.find(({ name }) => name === formatAddress(address));
       if (shard === undefined) {
-        shard = await Shard.open(address, this.endpoint.access);
+        shard = await Shard.open(address, this.endpoint.access, this.confinement);
         this.shards.push(shard);
       }
       this.#owners.fill(shard, first, last + 1);
@@ -148,6 +162,7 @@ export class Deployment {
         shard = await Shard.open(
           { ...address, expected: { kind: 'cluster', id: line.id } },
           this.endpoint.access,
+          this.confinement,
         );
         const { role, min_slaves_good_slaves = Infinity } = await shard.info('replication');
         const hasReplicas =
@@ -169,6 +184,10 @@ export class Deployment {
   /** Whether the connection to some shard has ended. */
   get isLost(): boolean {
     return this.shards.some(({ connection }) => connection.failure !== null);
+  }
+
+  get confinement(): Confinement | null {
+    return this.seed.confinement;
   }
 
   get clustered(): boolean {

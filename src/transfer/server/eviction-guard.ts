@@ -1,12 +1,13 @@
 /** Stops a copy when its target evicts keys. Such a target reports no error: it accepts every write and drops other keys. */
 
 import { counted } from '../../base/counted.js';
-import { parseInfo } from '../../base/info-text.js';
+import { parseFields, parseInfo } from '../../base/info-text.js';
 import { ToolError } from '../../client/errors.js';
 import { type AskedServer, ROUGH, readRoom } from '../../client/room.js';
 import { openAddon } from '../../native/addon.js';
 import type { PayloadMemory } from '../../native/import.js';
 import type { MemorySpace } from '../../native/room.js';
+import type { Confinement } from './shard.js';
 
 /** For what a target allocates besides values: the connection's buffers, and the statistics of a command's first call. */
 const SPARE_BYTES = 128 << 10;
@@ -27,7 +28,23 @@ export async function hasRoomFor(target: AskedServer, key: string, payload: Buff
   return room === null || spaceAfter(room.free, payloadMemory(key, payload)).memory >= 0;
 }
 
-export const evictedKeys = async (target: AskedServer): Promise<number> =>
+export interface WatchedServer extends AskedServer {
+  readonly confinement?: Confinement | null;
+}
+
+/** A counter of the one database of a confined server. Null for other servers, and for those that do not count by database. */
+export async function databaseCounter(
+  server: WatchedServer,
+  name: 'commands' | 'evictions',
+): Promise<number | null> {
+  if (!server.confinement) return null;
+  const reply = String(await server.request(['INFO', 'dbstats']));
+  if (!reply.startsWith('# Dbstats')) return null;
+  return Number(parseFields(parseInfo(reply)[`dbstats_${server.confinement.db}`] ?? '')[name] ?? 0);
+}
+
+export const evictedKeys = async (target: WatchedServer): Promise<number> =>
+  (await databaseCounter(target, 'evictions')) ??
   Number(parseInfo(String(await target.ask(['INFO', 'stats']))).evicted_keys ?? 0);
 
 export class MemoryError extends ToolError {
@@ -44,12 +61,12 @@ export class EvictionGuard {
   #free: MemorySpace | null = null;
 
   private constructor(
-    private readonly target: AskedServer,
+    private readonly target: WatchedServer,
     private readonly evictedBefore: number,
   ) {}
 
   /** Null for a server that does not evict. */
-  static async of(target: AskedServer): Promise<EvictionGuard | null> {
+  static async of(target: WatchedServer): Promise<EvictionGuard | null> {
     const evicts = (await readRoom(target))?.evicts ?? 'none';
     return evicts === 'none' ? null : new EvictionGuard(target, await evictedKeys(target));
   }

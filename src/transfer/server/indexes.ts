@@ -13,21 +13,27 @@ const COMMANDS = new Set(['FT.CREATE', 'FT.ALTER', 'FT.ALIASADD']);
 
 /** The records that a snapshot would have. Null if the server has indexes and does not tell their definitions, as only Kvasir does. */
 export async function readIndexes(shard: Shard): Promise<DataRecord[] | null> {
+  if (shard.confinement !== null)
+    return (await shard.list(['FT._LIST'])).length === 0 ? [] : readDefinitions(shard, shard.firstDb);
   const info = infoFields(await shard.request(['INFO', 'search']));
   const records: DataRecord[] = [];
   // A database may have an index and no key, so INFO does not list it.
   for (let db = 0, left = Number(info.search_number_of_indexes ?? 0); left > 0; db++) {
-    const reply = (await shard.hasDatabase(db))
-      ? await shard.request(['FT._SHARDREAD', 'COMMANDS'], db)
-      : null;
-    if (!Array.isArray(reply)) return null;
-    for (const words of (reply as Reply[][]).map((command) => command.map(text))) {
-      const data = Buffer.from(words.map(encodeString).join(''), 'latin1');
-      records.push({ kind: 'index', db, key: '', deadline: NO_DEADLINE, data });
-      if (words[0] === 'FT.CREATE') left--;
-    }
+    const found = (await shard.hasDatabase(db)) ? await readDefinitions(shard, db) : null;
+    if (found === null) return null;
+    records.push(...found);
+    left -= found.filter(({ data }) => decodeStrings(data.toString('latin1'))[0] === 'FT.CREATE').length;
   }
   return records;
+}
+
+async function readDefinitions(shard: Shard, db: number): Promise<DataRecord[] | null> {
+  const reply = await shard.request(['FT._SHARDREAD', 'COMMANDS'], db);
+  if (!Array.isArray(reply)) return null;
+  return (reply as Reply[][]).map((words) => {
+    const data = Buffer.from(words.map((word) => encodeString(text(word))).join(''), 'latin1');
+    return { kind: 'index', db, key: '', deadline: NO_DEADLINE, data };
+  });
 }
 
 export class IndexCopier {

@@ -68,7 +68,7 @@ export async function requireServedKeys(source: Deployment): Promise<void> {
   await source.each(async (shard) => {
     let key = 0;
     while (!source.owns(shard, `${key}`)) key++;
-    const reply = await shard.request(['TYPE', key], 0);
+    const reply = await shard.request(['TYPE', key], shard.firstDb);
     if (reply instanceof ReplyError && /^(CLUSTERDOWN|MASTERDOWN|LOADING)$/.test(reply.code))
       throw new NodeError(shard.name, `it may lack some keys, because it reports ${reply.message}`);
   });

@@ -1,11 +1,13 @@
 /** One primary of a source or a target. */
 
+import { check } from '../../base/check.js';
 import { type Fields, infoRows, parseInfo } from '../../base/info-text.js';
 import { BUFFER_REPLIES, type CommandReply, ReplyError } from '../../base/reply-reader.js';
 import type { Address } from '../../client/address.js';
 import { type Access, type Argument, Connection } from '../../client/connection.js';
 import { NodeError, RefusalError } from '../../client/errors.js';
 import type { AskedServer } from '../../client/room.js';
+import { selectDatabase } from '../../client/select.js';
 
 export type Reply = CommandReply<Buffer>;
 
@@ -24,6 +26,15 @@ export interface DatabaseSize {
 export interface KeyName {
   readonly db: number;
   readonly key: string;
+}
+
+/**
+ * Keeps a connection in one database. The server then seems to have no other database, and no function libraries. Requests and
+ * results give that database the number `as`, so that a source's keys have the number that they get on the target.
+ */
+export interface Confinement {
+  readonly db: number;
+  readonly as: number;
 }
 
 const KEEPALIVE_MS = 1000;
@@ -58,12 +69,17 @@ export class Shard {
   readonly closed: Promise<NodeError>;
   /** The server lacks or forbids CLIENT NO-TOUCH, so reading a key changes its LRU or LFU data. */
   readsTouchKeys = true;
-  #db = 0;
+  /** The database for requests that only test what the server allows. */
+  readonly firstDb: number;
+  #db: number;
 
   private constructor(
     readonly address: Address,
     readonly connection: Connection<Reply>,
+    readonly confinement: Confinement | null,
   ) {
+    this.firstDb = confinement?.as ?? 0;
+    this.#db = this.firstDb;
     this.name = connection.name;
     // Keeps the server's `timeout` from closing the connection. The next request reports a failure.
     // Behind a large reply, it would make a full cache evict keys (value-reader.ts).
@@ -76,10 +92,26 @@ export class Shard {
     }).finally(() => clearInterval(keepalive));
   }
 
-  static async open(address: Address, access: Access): Promise<Shard> {
-    const shard = new Shard(address, await Connection.openWith(address, access, BUFFER_REPLIES));
-    shard.readsTouchKeys = await shard.refuses(['CLIENT', 'NO-TOUCH', 'ON']);
-    return shard;
+  /** @throws NodeError */
+  static async open(
+    address: Address,
+    access: Access,
+    confinement: Confinement | null = null,
+  ): Promise<Shard> {
+    const shard = new Shard(address, await Connection.openWith(address, access, BUFFER_REPLIES), confinement);
+    try {
+      await selectDatabase(shard, confinement?.db ?? 0);
+      shard.readsTouchKeys = await shard.refuses(['CLIENT', 'NO-TOUCH', 'ON']);
+      return shard;
+    } catch (error) {
+      shard.connection.close();
+      throw error;
+    }
+  }
+
+  #switchTo(db: number): void {
+    check(this.confinement === null, 'a confined connection stays in its database');
+    this.#db = db;
   }
 
   /** Resolves with error replies too. The database must exist. */
@@ -90,7 +122,7 @@ export class Shard {
       process.nextTick(() => socket.uncork());
     }
     if (db === this.#db) return this.connection.request(args);
-    this.#db = db;
+    this.#switchTo(db);
     const replies = [this.connection.ask(['SELECT', db]), this.connection.request(args)] as const;
     return Promise.all(replies).then(([, reply]) => reply);
   }
@@ -101,8 +133,10 @@ export class Shard {
     const batch: (readonly Argument[])[] = [];
     const selections = new Set<number>();
     for (const { db, args } of requests) {
-      if (db !== this.#db) selections.add(batch.push(['SELECT', db]) - 1);
-      this.#db = db;
+      if (db !== this.#db) {
+        this.#switchTo(db);
+        selections.add(batch.push(['SELECT', db]) - 1);
+      }
       batch.push(args);
     }
     const replies = await this.connection.requestAll(batch);
@@ -143,13 +177,14 @@ export class Shard {
 
   /** The sources of the function libraries. */
   async libraries(): Promise<string[]> {
+    if (this.confinement !== null) return [];
     return (await this.list(['FUNCTION', 'LIST', 'WITHCODE'])).map((fields) =>
       text((fields as Reply[]).at(-1)),
     );
   }
 
   async hasDatabase(db: number): Promise<boolean> {
-    return (await this.#selectRefusal(db)) === null;
+    return this.confinement === null ? (await this.#selectRefusal(db)) === null : db === this.#db;
   }
 
   /** The connection stays in its database. */
@@ -163,17 +198,20 @@ export class Shard {
     const info = text(await this.ask(['INFO', 'keyspace']));
     const rows = infoRows(parseInfo(info), 'db');
     if (rows.length === 0 && !/^# Keyspace/im.test(info)) return this.#probeDatabases();
-    return rows.map(([db, { keys, expires }]) => ({
+    const sizes = rows.map(([db, { keys, expires }]) => ({
       db: Number(db),
       keys: Number(keys),
       expiring: expires === undefined ? null : Number(expires),
     }));
+    const { confinement } = this;
+    if (confinement === null) return sizes;
+    return sizes.filter(({ db }) => db === confinement.db).map((size) => ({ ...size, db: confinement.as }));
   }
 
   async #probeDatabases(): Promise<DatabaseSize[]> {
     const sizes: DatabaseSize[] = [];
-    for (let db = 0; ; db++) {
-      const refusal = db === 0 ? null : await this.#selectRefusal(db);
+    for (let db = this.firstDb; ; db++) {
+      const refusal = db === this.firstDb ? null : await this.#selectRefusal(db);
       // A database that the user may not select can still have keys.
       if (refusal?.code === 'NOPERM') throw this.refusal('SELECT', refusal);
       if (refusal !== null) return sizes;
@@ -181,6 +219,7 @@ export class Shard {
       if (typeof keys !== 'number' || db === MAX_PROBED_DATABASES)
         throw new NodeError(this.name, 'its keys cannot be counted, either by INFO keyspace or by DBSIZE');
       if (keys > 0) sizes.push({ db, keys, expiring: null });
+      if (this.confinement !== null) return sizes;
     }
   }
 

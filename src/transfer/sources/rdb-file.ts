@@ -6,7 +6,7 @@ import { errorCode, ifAccessible, strerror } from '../../base/errno.js';
 import { ToolError } from '../../client/errors.js';
 import type { DataRecord } from '../../native/import.js';
 import { RdbFormatError, readChunks, readOpenRdbFile } from '../../persistence/rdb-records.js';
-import type { Policy } from '../policy.js';
+import { type DatabasePair, flushCommand, type Policy } from '../policy.js';
 import type { Deployment } from '../server/deployment.js';
 import type { Shard } from '../server/shard.js';
 import type { Source } from '../source.js';
@@ -16,10 +16,15 @@ export interface RdbSelection {
   readonly keeps: (record: DataRecord) => boolean;
 }
 
+const IN_DATABASE: ReadonlySet<DataRecord['kind']> = new Set(['key', 'unsupported-key', 'index']);
+
 export class RdbFile implements Source {
   readonly server = null;
   readonly mayFollow = false;
   readonly #files: (RdbSelection & { readonly handle: FileHandle })[] = [];
+
+  /** The number that the records' database gets; null keeps it. */
+  #db: number | null = null;
 
   private constructor(readonly path: string) {}
 
@@ -52,18 +57,25 @@ export class RdbFile implements Source {
   /** The result shares this file's handles, and needs no close(). */
   filter(keeps: RdbSelection['keeps']): RdbFile {
     const filtered = new RdbFile(this.path);
+    filtered.#db = this.#db;
     for (const file of this.#files)
       filtered.#files.push({ ...file, keeps: (record) => file.keeps(record) && keeps(record) });
     return filtered;
   }
 
-  async *preview(
-    target: Deployment | null,
-    { flush, onlyDatabaseZero }: Policy,
-  ): AsyncGenerator<DataRecord[]> {
+  /** One database under its number on the target, without function libraries. As filter(), it needs no close(). */
+  confine({ from, to }: DatabasePair): RdbFile {
+    const confined = this.filter(({ kind, db }) =>
+      IN_DATABASE.has(kind) ? db === from : kind !== 'library',
+    );
+    confined.#db = to;
+    return confined;
+  }
+
+  async *preview(target: Deployment | null, policy: Policy): AsyncGenerator<DataRecord[]> {
     if (
-      flush &&
-      !onlyDatabaseZero &&
+      policy.flush &&
+      flushCommand(policy) === 'FLUSHALL' &&
       (await target?.each((shard) => this.#isReplacedByFlush(shard)))?.includes(true)
     )
       throw new ToolError(
@@ -74,9 +86,13 @@ export class RdbFile implements Source {
 
   /** Without `payloads`, the records of keys have no data. @throws ToolError */
   async *records(payloads = true): AsyncGenerator<DataRecord[]> {
+    const db = this.#db;
     for (const { path, handle, keeps } of this.#files) {
       try {
-        for await (const records of readOpenRdbFile(handle, payloads)) yield records.filter(keeps);
+        for await (const records of readOpenRdbFile(handle, payloads)) {
+          const kept = records.filter(keeps);
+          yield db === null ? kept : kept.map((record) => ({ ...record, db }));
+        }
       } catch (error) {
         throw toToolError(path, error);
       }

@@ -14,10 +14,15 @@ import type { Source } from '../source.js';
 import { serverWarnings } from './server-warnings.js';
 
 export class ServerSource implements Source {
+  readonly mayFollow: boolean;
+
   constructor(
     readonly server: Deployment,
-    readonly mayFollow: boolean,
-  ) {}
+    mayFollow: boolean,
+  ) {
+    // Following needs import-mode, which stops the expiry of keys in all databases of the target.
+    this.mayFollow = mayFollow && server.confinement === null;
+  }
 
   async *preview(target: Deployment | null, policy: Policy, report: Report): AsyncGenerator<DataRecord[]> {
     const { server } = this;
@@ -25,8 +30,8 @@ export class ServerSource implements Source {
     if (!(await requireNoOpenSlots(server)))
       report.warning('The source refuses CLUSTER NODES. Make sure that none of its slots is being migrated.');
     for await (const warning of serverWarnings(server, target, !this.mayFollow)) report.warning(warning);
-    // The copy will take them from a snapshot.
-    if (this.mayFollow) yield (await readIndexes(server.shards[0]!)) ?? [];
+    // The copy will take them from a snapshot, or from records().
+    if (this.mayFollow || server.confinement !== null) yield (await readIndexes(server.shards[0]!)) ?? [];
     let hasKeys = false;
     for await (const records of scanRecords(server, await this.#previewsValues(target, policy, report))) {
       hasKeys ||= records.some(({ kind }) => kind !== 'library');
@@ -37,8 +42,10 @@ export class ServerSource implements Source {
       throw new ToolError('The source counts keys, but SCAN returns none.\nNothing was written.');
   }
 
-  records(): AsyncGenerator<DataRecord[]> {
-    return scanRecords(this.server, true);
+  async *records(): AsyncGenerator<DataRecord[]> {
+    const { server } = this;
+    if (server.confinement !== null) yield (await readIndexes(server.shards[0]!)) ?? [];
+    yield* scanRecords(server, true);
   }
 
   async follow(context: ReplicationContext, obstacles: readonly string[]): Promise<Replication | null> {
@@ -68,7 +75,7 @@ export class ServerSource implements Source {
 
   /** A text says why changes cannot be followed. */
   async #attach(context: ReplicationContext): Promise<Replication | string> {
-    if (!this.mayFollow) return '--scan is set.';
+    if (!this.mayFollow) return this.server.confinement === null ? '--scan is set.' : '--db is set.';
     if (!context.targetWasEmpty && context.policy.onConflict !== 'replace')
       return "Changes could overwrite the target's own keys, which needs --replace.";
     return Replication.attach(this.server, context);

@@ -6,6 +6,7 @@ import { megabytes, readRoom } from '../../client/room.js';
 import { builtInModule } from '../../commands/modules.js';
 import { CommandTable, KNOWN_GROUPS } from '../../commands/registry.js';
 import { CLOCK_TOLERANCE_MS, type Deployment } from '../server/deployment.js';
+import { readIndexes } from '../server/indexes.js';
 import { UNCHECKED_RULES } from '../server/series.js';
 import { infoFields, type Reply, type Shard, text } from '../server/shard.js';
 
@@ -106,13 +107,16 @@ export async function* serverWarnings(
   const indexes = await from.request(['FT._LIST']);
   if (Array.isArray(indexes) && indexes.length > 0) {
     const names = printable(indexes.map(text).join(', '));
-    yield (await target?.lacksCommand('FT.CREATE'))
-      ? `The target lacks FT.CREATE, so these search indexes are left out: ${names}.`
-      : `A copy by SCAN would leave out these search indexes: ${names}. A snapshot brings them.`;
+    if (await target?.lacksCommand('FT.CREATE'))
+      yield `The target lacks FT.CREATE, so these search indexes are left out: ${names}.`;
+    else if (source.confinement === null)
+      yield `A copy by SCAN would leave out these search indexes: ${names}. A snapshot brings them.`;
+    else if ((await readIndexes(from)) === null)
+      yield `These search indexes are left out: ${names}. An import of the source's RDB file brings them.`;
   }
 
   const functions = await from.request(['FUNCTION', 'LIST']);
-  if (functions instanceof ReplyError && source.version >= 7)
+  if (functions instanceof ReplyError && source.version >= 7 && source.confinement === null)
     yield `The source refuses FUNCTION LIST, so a copy by SCAN has no function libraries: ${functions.message}`;
 
   const known = ['default', ...((await to?.list(['ACL', 'USERS'])) ?? []).map(text)];

@@ -5,7 +5,7 @@ import { Deadline } from '../../base/deadline.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { sleep } from '../../base/timers.js';
 import { RefusalError, ToolError } from '../../client/errors.js';
-import type { Policy } from '../policy.js';
+import { flushCommand, type Policy } from '../policy.js';
 import type { Safeguard } from '../save/undo-copy.js';
 import type { Deployment, KeyRequest } from '../server/deployment.js';
 import type { Reply, Shard } from '../server/shard.js';
@@ -32,7 +32,7 @@ export class Deletions {
       const keys = (await shard.databases()).reduce((sum, { keys }) => sum + keys, 0);
       // Counted first, because the command may run without a reply.
       this.#flushed += keys;
-      await shard.ask([policy.onlyDatabaseZero ? 'FLUSHDB' : 'FLUSHALL'], 0).catch((error: unknown) => {
+      await shard.ask([flushCommand(policy)], shard.firstDb).catch((error: unknown) => {
         if (shard.connection.failure === null) this.#flushed -= keys;
         if (!(error instanceof RefusalError)) throw error;
         throw new ToolError(

@@ -27,7 +27,7 @@ export const missingDatabase = (target: Deployment, db: number): string =>
   `The target has no database ${db}. Restart it with a higher '${target.clustered ? 'cluster-databases' : 'databases'}'.`;
 
 export const beyondDatabaseZero = (side: 'source' | 'target', db: number): string =>
-  `The URL names database 0, but the ${side} has keys in database ${db}. An import covers all databases: to accept that, leave the database out of the URLs.`;
+  `The URL names database 0, but the ${side} has keys in database ${db}. To import only database 0, add --db 0. For all databases, leave the database out of the URLs.`;
 
 export interface WriterSetup {
   /** Null unless the policy deletes. */
