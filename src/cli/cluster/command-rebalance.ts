@@ -8,7 +8,12 @@ import type { ClusterView } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
 import { type RebalanceGoals, rebalancePlan } from '../../client/moves/plan-moves.js';
 import { isOffTarget, usagePlan } from '../../client/moves/plan-usage.js';
-import { keysPerSlot, loadPerSlot, memoryPerSlot } from '../../client/moves/slot-usage.js';
+import {
+  chargePerSlot,
+  keysPerSlot,
+  loadPerSlot,
+  sampledMemoryPerSlot,
+} from '../../client/moves/slot-usage.js';
 import type { Context } from './context.js';
 import { type PlanOptions, runPlan } from './run-plan.js';
 
@@ -106,6 +111,8 @@ function planByUsage(
   return moves;
 }
 
+const formatMemory = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(2)} MB`;
+
 async function measure(
   { report }: Context,
   { primaries }: ClusterView,
@@ -115,12 +122,18 @@ async function measure(
   report.step(`Measuring the ${by} of each slot`);
   if (by === 'keys')
     return { costs: await keysPerSlot(primaries), format: (keys) => counted(Math.round(keys), 'key') };
+  const charges = by === 'memory' ? await chargePerSlot(primaries) : null;
+  if (charges !== null) {
+    if (options.sampleKeys !== undefined)
+      report.line('Every primary counts its memory by slot, so --sample-keys is not needed.');
+    return { costs: charges, format: formatMemory };
+  }
   const progress =
     by === 'memory' ? report.progress(SLOTS, 'slots') : report.progress(sampleSeconds, 'seconds');
   try {
     if (by === 'memory') {
-      const costs = await memoryPerSlot(primaries, sampleKeys, (slots) => progress.advance(slots));
-      return { costs, format: (bytes) => `${(bytes / 2 ** 20).toFixed(2)} MB` };
+      const costs = await sampledMemoryPerSlot(primaries, sampleKeys, (slots) => progress.advance(slots));
+      return { costs, format: formatMemory };
     }
     const costs = await loadPerSlot(primaries, sampleSeconds, () => progress.advance(1));
     if (costs.every((usec) => usec === 0))

@@ -18,7 +18,7 @@ import {
   usableBytes,
 } from '../room.js';
 import { lostProtections } from './protection.js';
-import { memoryPerSlot } from './slot-usage.js';
+import { chargePerSlot, sampledMemoryPerSlot } from './slot-usage.js';
 
 const SAMPLE_KEYS = 16;
 /** The share of a cache that one migration replaces. Its keys can be evicted only after it has ended. */
@@ -137,14 +137,15 @@ export class MoveRoom {
 
   #readNeed({ from, slots }: Move, databases: readonly number[] = []): Promise<SourceNeed> {
     const source = this.memberOf(from.id);
-    const measure = async () => sum(await memoryPerSlot([{ ...source, slots }], SAMPLE_KEYS));
+    const measure = async () => sum(await sampledMemoryPerSlot([{ ...source, slots }], SAMPLE_KEYS));
     return readNeed(source.connection, ranges(slots), measure, databases);
   }
 
   /** Divides a move's need among its slots. */
   async #weighSlots(move: Move, room: Room): Promise<void> {
     const { from, slots } = move;
-    const weights = await memoryPerSlot([{ ...this.memberOf(from.id), slots }], SAMPLE_KEYS);
+    const source = [{ ...this.memberOf(from.id), slots }];
+    const weights = (await chargePerSlot(source)) ?? (await sampledMemoryPerSlot(source, SAMPLE_KEYS));
     const scale = needIn(room, await this.#readNeed(move)).bytes / (sum(weights) || 1);
     for (const slot of slots) this.#slotBytes.set(slot, weights[slot]! * scale);
   }

@@ -4,7 +4,7 @@ import { SLOTS } from '../../base/slots.js';
 import { sleep } from '../../base/timers.js';
 import { countKeys, keysByDatabase } from '../cluster/keys.js';
 import type { Member } from '../cluster/view.js';
-import type { Requester, Value } from '../connection.js';
+import type { Argument, Requester, Value } from '../connection.js';
 import { ToolError } from '../errors.js';
 
 /** Bounds the requests in flight to one node. */
@@ -24,11 +24,23 @@ export async function keysPerSlot(primaries: readonly Member[]): Promise<Float64
   return keys;
 }
 
+/** The bytes that Kvasir counts for each slot. Null if a primary does not report them, as Valkey does not. */
+export async function chargePerSlot(primaries: readonly Member[]): Promise<Float64Array | null> {
+  const bytes = new Float64Array(SLOTS);
+  for (const primary of primaries) {
+    // SLOTSRANGE has this metric only with cluster-slot-stats-enabled.
+    const stats = await slotStats(primary, 'memory-bytes', ['ORDERBY', 'memory-bytes', 'LIMIT', SLOTS]);
+    if (stats === null) return null;
+    for (const slot of primary.slots) bytes[slot] = stats.get(slot) ?? 0;
+  }
+  return bytes;
+}
+
 /**
  * Bytes, by MEMORY USAGE of at most `samples` keys in each slot and database, scaled to its number of keys.
  * @param onSlots called with the number of slots that have just been measured
  */
-export async function memoryPerSlot(
+export async function sampledMemoryPerSlot(
   primaries: readonly Member[],
   samples: number,
   onSlots: (count: number) => void = () => {},
@@ -99,8 +111,12 @@ export async function loadPerSlot(
 }
 
 /** One metric by slot; null if the node does not report it. */
-async function slotStats({ connection }: Member, metric: string): Promise<Map<number, number> | null> {
-  const reply = await connection.request(['CLUSTER', 'SLOT-STATS', 'SLOTSRANGE', 0, SLOTS - 1]);
+async function slotStats(
+  { connection }: Member,
+  metric: string,
+  selection: readonly Argument[] = ['SLOTSRANGE', 0, SLOTS - 1],
+): Promise<Map<number, number> | null> {
+  const reply = await connection.request(['CLUSTER', 'SLOT-STATS', ...selection]);
   if (!Array.isArray(reply)) return null;
   const stats = new Map<number, number>();
   for (const [slot, fields] of reply as [number, Value[]][]) {
