@@ -7,6 +7,7 @@ import { runCheckAof } from './check-aof.js';
 import { runCheckRdb } from './check-rdb.js';
 import { addClusterCommand } from './cluster/command.js';
 import { addConsoleCommand } from './console.js';
+import { addDatabasesCommand } from './databases.js';
 import { addFunctionsCommand } from './functions/command.js';
 import { addGroupCommand } from './group/command.js';
 import { addImportCommand } from './import/command.js';
@@ -64,6 +65,7 @@ export function createProgram(terminal: Terminal = processTerminal): Command {
   addClusterCommand(kvasir);
   addGroupCommand(kvasir);
   addConsoleCommand(kvasir, terminal);
+  addDatabasesCommand(kvasir, terminal);
   addFunctionsCommand(kvasir);
   addImportCommand(kvasir);
   addBackupCommand(kvasir);

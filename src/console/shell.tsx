@@ -13,6 +13,7 @@ import { CommandScreen, type Entry } from './command/screen.js';
 import { Button } from './components/controls.js';
 import { Badge, Notice } from './components/feedback.js';
 import { Brand } from './components/layout.js';
+import { DatabasesScreen } from './databases/screen.js';
 import { MemberPicker, useMembers } from './group/members.js';
 import { useQuery, useWindowEvent } from './hooks.js';
 import { KeysScreen } from './keys/screen.js';
@@ -26,6 +27,7 @@ const POLL_MS = 1000;
 const SCREENS = {
   overview: 'Overview',
   cluster: 'Cluster',
+  databases: 'Databases',
   keys: 'Keys',
   search: 'Search',
   memory: 'Memory',
@@ -105,6 +107,7 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
         <div class={offline ? 'stack offline' : 'stack'}>
           {screen === 'overview' && <OverviewScreen history={history} members={members} picker={picker} />}
           {screen === 'cluster' && <ClusterScreen />}
+          {screen === 'databases' && <DatabasesScreen clustered={session.clustered} />}
           {screen === 'keys' && <KeysScreen db={db} selected={selection.key} />}
           {screen === 'search' && <SearchScreen db={db} />}
           {screen === 'memory' && <MemoryScreen db={db} clustered={session.clustered} />}

@@ -1,4 +1,5 @@
 /** The API between the console and the server: `POST /api/NAME` with JSON in both directions. */
+import type { DatabaseStats } from '../../base/database-stats.js';
 import type { Fields } from '../../base/info-text.js';
 
 /** A byte string in latin1. */
@@ -31,6 +32,7 @@ export interface Api {
   commandlog(input: { node: NodeId; log: CommandLog }): LogPage;
   /** `isProtected` is there if `noeviction-databases` names the database on every node that has keys. */
   databases(input: None): { db: number; keys: number; isProtected?: true }[];
+  'database-stats'(input: None): DatabaseStats[];
   /** Null if the user may not run CONFIG GET. */
   'database-count'(input: None): number | null;
   keys(input: { db: number; pattern: Bytes; type: string; cursor: string }): KeyPage;
@@ -99,6 +101,7 @@ export const READING: ReadonlySet<string> = new Set<keyof Api>([
   'clients',
   'commandlog',
   'databases',
+  'database-stats',
   'database-count',
   'keys',
   'value',

@@ -8,7 +8,7 @@ import { addElement, readElement, removeElement, replaceElement } from './elemen
 import { listMembers, switchOver } from './group.js';
 import type { Endpoint, Input } from './input.js';
 import { createKey, deleteKey, renameKey, setTtl } from './key-edits.js';
-import { countDatabases, listDatabases, scanKeys } from './keys.js';
+import { countDatabases, listDatabases, measureDatabases, scanKeys } from './keys.js';
 import { findLeftOut } from './left-out.js';
 import { cancelMigrations, migrate, planMove, planRebalance } from './moves.js';
 import { sampleKeys, sampleSources } from './sample.js';
@@ -22,6 +22,7 @@ const ENDPOINTS: { [Name in keyof Api]: Endpoint<Name> } = {
   clients: listClients,
   commandlog: commandLog,
   databases: listDatabases,
+  'database-stats': measureDatabases,
   'database-count': countDatabases,
   keys: scanKeys,
   value: readValue,

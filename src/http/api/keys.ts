@@ -1,9 +1,12 @@
 /** Lists databases and keys, in a cluster across all primaries. */
 
 import { createHash } from 'node:crypto';
-import { infoRows, parseInfo, protectedDatabases } from '../../base/info-text.js';
+import { DATABASE_SECTIONS, sumDatabases } from '../../base/database-stats.js';
+import { type Fields, infoRows, protectedDatabases } from '../../base/info-text.js';
 import { startOf } from '../../base/printable.js';
 import type { Connection, Value } from '../../client/connection.js';
+import { readInfo } from '../../client/info.js';
+import { selectDatabase } from '../../client/select.js';
 import { HttpError } from '../errors.js';
 import { countOf, listOf } from '../replies.js';
 import { allOf, type Session } from '../session.js';
@@ -31,7 +34,7 @@ export function positionRow(label: Value, value: Bytes): ValueRow {
 
 export async function openDatabase(session: Session, id: NodeId, db: number): Promise<Connection> {
   const node = await session.connect(id);
-  if (db !== 0) await node.ask(['SELECT', db]);
+  await selectDatabase(node, db);
   return node;
 }
 
@@ -48,12 +51,16 @@ export async function nodesWithKeys(session: Session): Promise<NodeId[]> {
   return (await session.nodes()).filter(({ slots }) => slots.count > 0).map(({ id }) => id);
 }
 
-export const listDatabases: Endpoint<'databases'> = async (session) => {
+async function readPrimaries(session: Session, ...sections: string[]): Promise<Fields[]> {
   const ids = await nodesWithKeys(session);
-  const texts = await allOf(
-    ids.map(async (id) => (await session.connect(id)).ask(['INFO', 'keyspace', 'memory'])),
-  );
-  const infos = texts.map((text) => parseInfo(String(text)));
+  return allOf(ids.map(async (id) => readInfo(await session.connect(id), ...sections)));
+}
+
+export const measureDatabases: Endpoint<'database-stats'> = async (session) =>
+  sumDatabases(await readPrimaries(session, ...DATABASE_SECTIONS));
+
+export const listDatabases: Endpoint<'databases'> = async (session) => {
+  const infos = await readPrimaries(session, 'keyspace', 'memory');
   const totals = new Map([[0, 0]]);
   for (const [db, { keys }] of infos.flatMap((info) => infoRows(info, 'db')))
     totals.set(Number(db), (totals.get(Number(db)) ?? 0) + Number(keys));

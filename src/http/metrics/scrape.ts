@@ -8,6 +8,7 @@ import { END_STATES, readMigrations } from '../migrations.js';
 import { countOf, histogramsOf, listOf, recordOf } from '../replies.js';
 import type { Session } from '../session.js';
 import { addBackup } from './backup.js';
+import { addDatabases } from './databases.js';
 import { addDurable } from './durable.js';
 import { Exposition } from './exposition.js';
 import { FIELD_METRICS } from './fields.js';
@@ -65,6 +66,7 @@ export async function scrape(session: Session): Promise<Exposition> {
   for (const { field, name, type, help, divisor } of isKvasir ? KVASIR_METRICS : FIELD_METRICS)
     metrics.family(name, type, help)(numeric(info[field]) / divisor);
   addKeyspace(metrics, info, Number(info.databases));
+  addDatabases(metrics, info);
   addCommands(metrics, info, histograms);
   addSlowEvents(metrics, info, spikes, slowLength);
   addReplication(metrics, info);

@@ -49,6 +49,40 @@ describe.skipIf(!hasBrowser)('console', () => {
     await page.getByLabel('Database').selectOption({ label: 'Database 0 (0 keys, never evicted)' });
   });
 
+  test('the databases of a cluster are summed, and can be sorted', async () => {
+    const port = await freePort();
+    const tenants = await createCluster({
+      'http-port': port,
+      'cluster-databases': 4,
+      maxmemory: '100mb',
+      'database-maxmemory': '2 1mb',
+    });
+    onTestFinished(() => tenants.close());
+    const script = 'server.call("SELECT", ARGV[1]) return server.call("SET", KEYS[1], ARGV[2])';
+    for (let i = 0; i < 30; i++) await tenants.call('EVAL', script, 1, `k${i}`, 1, 'v');
+    await tenants.call('EVAL', script, 1, 'large', 2, 'x'.repeat(1 << 19));
+    const { page, go, click, see } = await open(port);
+    await go('Databases');
+    const column = (n: number) => () => page.locator(`tbody td:nth-child(${n})`).allTextContents();
+    await expect.poll(column(2)).toEqual(['0', '30', '1']);
+    expect(await column(4)()).toEqual(['–', '–', '1 MB']);
+    expect(await column(5)()).toEqual(['–', '–', expect.stringMatching(/^50\S*%$/)]);
+    for (const [title, order] of [
+      ['Size', ['2', '1', '0']],
+      ['Size', ['0', '1', '2']],
+      ['Keys', ['1', '2', '0']],
+      ['Full', ['2', '0', '1']],
+      ['Full', ['2', '0', '1']],
+    ] as const) {
+      await click(title);
+      await expect.poll(column(1)).toEqual(order);
+    }
+    await expect.poll(column(6)).not.toContain('–');
+    expect(await page.locator('th[aria-sort=ascending]').textContent()).toBe('Full');
+    await page.getByRole('link', { name: '2', exact: true }).click();
+    await see('large');
+  });
+
   test('a time series is plotted', async () => {
     const port = await freePort();
     const { server } = await startHttpServer({ 'http-port': port });

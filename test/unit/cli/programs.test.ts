@@ -99,6 +99,7 @@ describe('kvasir', () => {
       'cluster',
       'group',
       'console',
+      'databases',
       'functions',
       'import',
       'backup',

@@ -1,0 +1,102 @@
+/** `kvasir databases`: the size, limit and load of each database, summed over a cluster. */
+import { type Command, Option } from 'commander';
+import { DATABASE_SECTIONS, type DatabaseStats, sumDatabases } from '../base/database-stats.js';
+import type { Fields } from '../base/info-text.js';
+import { ToolError } from '../client/errors.js';
+import { readInfo, requireDataServer } from '../client/info.js';
+import { humanBytes } from '../observability/format.js';
+import {
+  type AccessOptions,
+  addAccessOptions,
+  type Endpoint,
+  endpointOf,
+  parseServer,
+  withAskedPassword,
+} from './access.js';
+import { positive } from './arguments.js';
+import { runTool } from './exit-code.js';
+import { groupPrimary } from './group/status.js';
+import type { Terminal } from './server.js';
+import { hasFailed, hasSucceeded, Servers } from './shell/diagnostics/servers.js';
+
+/** By title. */
+const COLUMNS = {
+  db: ['db', String],
+  keys: ['keys', String],
+  size: ['bytes', humanBytes],
+  limit: ['limit', humanBytes],
+  full: ['fullness', (share) => `${Math.floor(100 * share)}%`],
+  commands: ['commands', String],
+  cpu: ['usec', (usec) => `${(usec / 1e6).toFixed(3)}s`],
+  hits: ['hits', String],
+  misses: ['misses', String],
+  evictions: ['evictions', String],
+  refusals: ['refusals', String],
+} as const satisfies Record<string, readonly [field: keyof DatabaseStats, format: (value: number) => string]>;
+
+interface DatabasesOptions extends AccessOptions {
+  readonly sort: keyof typeof COLUMNS;
+  readonly json?: boolean;
+}
+
+const HELP = `
+In a cluster, the figures are summed over the primaries. A limit holds on each node, and "full" is that of the fullest one.
+`;
+
+export function addDatabasesCommand(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('databases')
+    .description('show the size, limit and load of each database')
+    .argument(
+      '[server]',
+      'a server, or any node of a group or cluster: host:port or redis[s]://...',
+      '127.0.0.1:6379',
+    )
+    .addOption(
+      new Option('--sort <column>', 'put the highest first')
+        .choices(Object.keys(COLUMNS))
+        .default('db', 'by number'),
+    )
+    .option('--json', 'print JSON, with exact bytes and microseconds')
+    .option('--timeout <ms>', 'timeout for connecting and for each reply', positive, 10_000)
+    .addHelpText('after', HELP)
+    .action((server: string, options: DatabasesOptions) =>
+      runTool(terminal.err, async () => {
+        const endpoint = endpointOf(await withAskedPassword({ ...parseServer(server), ...options }));
+        const rows = sumDatabases(await readPrimaries(endpoint));
+        const [field] = COLUMNS[options.sort];
+        if (field !== 'db') rows.sort((a, b) => (b[field] ?? -1) - (a[field] ?? -1));
+        terminal.out(options.json ? `${JSON.stringify(rows)}\n` : formatTable(rows));
+      }),
+    );
+  addAccessOptions(command.optionsGroup('Connection:'));
+}
+
+/** The INFO of each primary. A replica outside a group or cluster stands for itself. @throws ToolError */
+function readPrimaries(endpoint: Endpoint, followsGroup = true): Promise<Fields[]> {
+  const settings = { ...endpoint, database: 0, protocol: 2, followRedirects: true, showPushes: false };
+  return Servers.use(settings, async (servers) => {
+    const outcomes = await servers.each(async (connection) => {
+      const info = await readInfo(connection, 'default', ...DATABASE_SECTIONS);
+      requireDataServer(connection.name, info);
+      return info;
+    });
+    // A sum without one primary would pass for the whole.
+    const failures = outcomes.filter(hasFailed);
+    if (failures.length > 0) throw new ToolError(failures.map(({ message }) => message).join('\n'));
+    const infos = outcomes.filter(hasSucceeded<Fields>);
+    const isGroupReplica = infos.some(
+      ({ group_name, role }) => group_name !== undefined && role !== 'master',
+    );
+    return followsGroup && isGroupReplica ? readPrimaries(await groupPrimary(endpoint), false) : infos;
+  });
+}
+
+function formatTable(rows: readonly DatabaseStats[]): string {
+  const columns = Object.entries(COLUMNS).map(([title, [field, format]]) => {
+    const cells = [title, ...rows.map(({ [field]: value }) => (value === null ? '-' : format(value)))];
+    const width = cells.reduce((widest, { length }) => Math.max(widest, length), 0);
+    return cells.map((cell) => cell.padStart(width));
+  });
+  return columns[0]!.map((_, line) => `${columns.map((cells) => cells[line]).join('  ')}\n`).join('');
+}
