@@ -13,9 +13,9 @@ export function* directorySyncSteps(path: Buffer): FileSteps<void> {
   try {
     yield { fd };
   } catch (error) {
-    // Some file systems cannot sync a directory. Ignore that, as Valkey's fsyncFileDir does.
-    const code = errorCode(error);
-    if (code !== 'EBADF' && code !== 'EINVAL') throw error;
+    // Some file systems cannot sync a directory. Ignore that, as Valkey's fsyncFileDir does. Node's permission model
+    // forbids it too.
+    if (!['EBADF', 'EINVAL', 'ERR_ACCESS_DENIED'].includes(errorCode(error) ?? '')) throw error;
   } finally {
     closeSync(fd);
   }

@@ -122,10 +122,13 @@ test.each(['--frozen-intrinsics', '--no-addons'])('%s is refused by name', async
   ).rejects.toThrow(new RegExp(`^Kvasir .*${flag}`, 'm'));
 });
 
-test('under the permission model a cache works, and an AOF names what Node forbids', async () => {
+test('under the permission model a cache and its snapshots work, and an AOF names what Node forbids', async () => {
   const nodeFlags = [PERMISSION, '--allow-addons', '--allow-fs-read=*', '--allow-fs-write=*'];
-  const server = await startKvasir([], { nodeFlags });
+  const server = await startKvasir(['--save', '3600 1'], { nodeFlags });
   onTestFinished(() => server.kill());
-  expect(await (await server.connect()).send('EVAL', "return server.call('INCR', 'n')", 0)).toBe(1);
+  const client = await server.connect();
+  expect(await client.send('EVAL', "return server.call('INCR', 'n')", 0)).toBe(1);
+  expect(await client.pipeline([['SAVE'], ['BGSAVE']])).toEqual(['OK', 'Background saving started']);
+  await server.logged(/Background saving terminated with success/);
   await expect(startKvasir(['--appendonly', 'yes'], { nodeFlags })).rejects.toThrow('fsync API is disabled');
 });
