@@ -70,6 +70,14 @@ function findNodeGyp() {
   return null;
 }
 
+/** Null also if it is older than CMakeLists.txt requires, as those of most distributions are. */
+function findCmake() {
+  const cmake = findProgram('cmake');
+  const output = cmake && spawnSync(cmake, ['--version'], { encoding: 'utf8' }).stdout;
+  const [, major, minor] = /version (\d+)\.(\d+)/.exec(output ?? '') ?? [];
+  return major < 4 || (major === '4' && minor < 4) ? null : cmake;
+}
+
 function launcher() {
   const ccache = findProgram('ccache');
   return ccache === null ? [] : [`CMAKE_CXX_COMPILER_LAUNCHER=${ccache}`];
@@ -101,7 +109,7 @@ function cmakePlan(cmake, dir, definitions) {
 
 /** The commands that compile only the core, which needs no npm package, or null without cmake. */
 export function corePlan(dir = root) {
-  const cmake = findProgram('cmake');
+  const cmake = findCmake();
   // cmake-js sets this flag later, and a change of flags would compile the core again.
   return cmake && cmakePlan(cmake, dir, ['KVASIR_ADDON=OFF', 'CMAKE_CXX_FLAGS=-DBUILDING_NODE_EXTENSION']);
 }
@@ -111,7 +119,7 @@ export function corePlan(dir = root) {
  * @param {string} dir the package's root
  */
 export function compilePlan(dir = root) {
-  const cmake = findProgram('cmake');
+  const cmake = findCmake();
   const jobs = String(availableParallelism());
   if (cmake !== null) {
     // Configuring every time also repairs a build folder whose configuration was interrupted.

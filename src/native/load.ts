@@ -88,6 +88,9 @@ export function loadAddon(root = packageRoot): unknown {
         `node, or start "node_modules/.bin/kvasir server" as a separate process and connect to it from ${FOREIGN_RUNTIME}.`,
     );
   }
+  // npm only warns about `engines`.
+  if (Number.parseInt(process.versions.node, 10) < 26)
+    throw new AddonError(`Kvasir needs Node 26 or later; this is ${process.versions.node}.`);
   if (Object.isFrozen(Error))
     throw new AddonError(
       'Kvasir cannot run with --frozen-intrinsics: Lua needs Error.prepareStackTrace for the positions of errors.',

@@ -68,6 +68,8 @@ describe('build tools', () => {
       chmodSync(join(dir, 'cmake'), 0o755);
       expect(compilePlan(root)?.tool).toBe('cmake-js');
       expect(compilePlan('/')?.tool).toBe('cmake');
+      writeFileSync(join(dir, 'cmake'), '#!/bin/sh\necho cmake version 3.28.3\n');
+      expect(compilePlan(root)?.tool).toBe('node-gyp');
     } finally {
       process.env.PATH = path;
     }

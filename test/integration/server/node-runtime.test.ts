@@ -7,7 +7,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { packageRoot } from '../../../src/base/package-root.js';
 import { SEMI_SPACE_FLAG } from '../../../src/cli/launch/semi-space-flag.js';
-import { freePort, KVASIR_SERVER } from '../../support/kvasir.js';
+import { freePort, KVASIR_SERVER, startKvasir } from '../../support/kvasir.js';
 
 const OWN_SIZE = '--max-semi-space-size=2';
 
@@ -62,4 +62,11 @@ test('the documented flags of the permission model suffice', () => {
   expect(
     execFileSync(process.execPath, [...flags, '-e', program], { cwd: packageRoot, encoding: 'utf8' }),
   ).toContain('20000000');
+});
+
+test('a Node before 26 is refused by name', async () => {
+  const disguise = "Object.defineProperty(process.versions, 'node', { value: '24.1.0' })";
+  await expect(
+    startKvasir([], { nodeFlags: ['--import', `data:text/javascript,${disguise}`] }),
+  ).rejects.toThrow('Kvasir needs Node 26 or later; this is 24.1.0.');
 });
