@@ -260,8 +260,10 @@ export function dial(address: Address, { timeoutMs, tls = null }: Access): Promi
  * `seedHost`.
  */
 function withServerName({ host, hostname }: Address, { seedHost, ...tls }: TlsSettings): ConnectionOptions {
-  if (tls.servername !== undefined) return tls;
-  const names = [hostname, host, seedHost].filter((name) => name !== undefined);
+  // A given name may be an address too, which is checked but cannot be sent.
+  const names = tls.servername
+    ? [tls.servername]
+    : [hostname, host, seedHost].filter((name) => name !== undefined);
   return {
     checkServerIdentity: (_name, certificate) => {
       const errors = names.map((name) => checkServerIdentity(name, certificate));

@@ -113,7 +113,8 @@ test('Unix sockets, --askpass and TLS', async () => {
   expect(await ping()).toMatchObject(failure('openssl rehash'));
   execFileSync('openssl', ['rehash', authorities]);
   expect(await ping('--tls-ciphers', 'ECDHE+AESGCM')).toEqual(success('PONG\n'));
-  expect(await ping('--sni', 'other.example')).toMatchObject(failure('ALTNAME'));
+  for (const name of ['other.example', '192.0.2.1'])
+    expect(await ping('--sni', name)).toMatchObject(failure('ALTNAME'));
   // The server does not offer this cipher suite.
   expect(await ping('--tls-ciphersuites', 'TLS_AES_128_CCM_8_SHA256')).toMatchObject(
     failure('could not connect'),
