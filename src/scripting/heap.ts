@@ -1,4 +1,5 @@
 /** The JavaScript heap of this thread: its size and its use. All values are bytes. */
+import { totalmem } from 'node:os';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
@@ -15,11 +16,14 @@ const USABLE_SHARE = 0.7;
  */
 const YOUNG_GENERATION = 48 * MB;
 
-/** The size that a flag of Node gives the heap, or Infinity. The last flag wins. */
+/** The size that a flag of Node gives the heap, or Infinity. A percentage wins, and otherwise the last flag. */
 function sizeFromFlags(): number {
   const flags = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`;
+  const [, percent] = /.*--max[-_]old[-_]space[-_]size[-_]percentage[= ]([\d.]+)/.exec(flags) ?? [];
   const [, megabytes] = /.*--max[-_](?:old[-_]space|heap)[-_]size[= ](\d+)/.exec(flags) ?? [];
-  return (Number(megabytes) || Infinity) * MB + YOUNG_GENERATION;
+  const memory = () => Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  const bytes = percent === undefined ? Number(megabytes) * MB : (memory() * Number(percent)) / 100;
+  return (bytes || Infinity) + YOUNG_GENERATION;
 }
 
 export const heapSizeLimit = (): number => getHeapStatistics().heap_size_limit;

@@ -1,6 +1,6 @@
 /**
  * Releases the memory that V8 and malloc keep after a burst of scripts or administrative commands. V8's own
- * start-up timer for this is off (../launch/memory-reducer.ts), because it pauses the server even when there is little to gain.
+ * memory reducer is off (../launch/memory-reducer.ts), because it pauses the server even when there is little to gain.
  */
 import type { Config } from '../../config/config.js';
 import type { ProcessBinding } from '../../native/process.js';

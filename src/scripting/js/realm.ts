@@ -485,7 +485,7 @@ export function realm(library: string, hostApi: HostApi, words: string, maxParts
   // An allowlist, so that no V8 version can add a global that runs code outside a call (promises, finalizers), blocks forever
   // (Atomics) or calls into Node (WebAssembly).
   const KEPT = [
-    'Object Function Array Number Boolean String Symbol BigInt Date RegExp JSON Math Intl Temporal Proxy Reflect',
+    'Object Function Array Number Boolean String Symbol BigInt Date RegExp JSON Math Intl Proxy Reflect',
     'Map Set WeakMap WeakSet Iterator DisposableStack ArrayBuffer DataView Uint8Array Int8Array Uint8ClampedArray Uint16Array',
     'Int16Array Uint32Array Int32Array BigUint64Array BigInt64Array Float16Array Float32Array Float64Array',
     'Error AggregateError EvalError RangeError ReferenceError SyntaxError TypeError URIError SuppressedError',
@@ -550,6 +550,32 @@ export function realm(library: string, hostApi: HostApi, words: string, maxParts
     else if (map === undefined && !isCopy) callback = unchanged;
     return apply(arrayFrom, this, [items, callback]);
   };
+
+  // An object of Intl keeps its memory outside V8's heap, so it gets a buffer of about that size, which counts.
+  const [ballasts, Ballast, setBallast] = [
+    new WeakMap<object, ArrayBuffer>(),
+    ArrayBuffer,
+    WeakMap.prototype.set,
+  ];
+  const { construct } = Reflect;
+  function charge(owner: object, name: string, bytes: number): void {
+    const makers = owner as Record<string, new () => object>;
+    const charged = (made: object) => {
+      apply(setBallast, ballasts, [made, new Ballast(bytes)]);
+      return made;
+    };
+    const traps: ProxyHandler<new () => object> = {
+      apply: (make, receiver, args) => charged(apply(make, receiver, args)),
+      construct: (make, args, target) => charged(construct(make, args, target)),
+    };
+    const maker = new Proxy(makers[name]!, Object.setPrototypeOf(traps, null));
+    makers[name] = maker;
+    if (maker.prototype !== undefined) maker.prototype.constructor = maker;
+  }
+  for (const name of Object.getOwnPropertyNames(Intl))
+    if (/^[A-Z]/.test(name)) charge(Intl, name, name === 'DateTimeFormat' ? 32_768 : 4096);
+  for (const name of ['maximize', 'minimize']) charge(Intl.Locale.prototype, name, 4096);
+  charge(Intl.Segmenter.prototype, 'segment', 4096);
 
   Object.preventExtensions(Object.prototype);
   Object.preventExtensions(Array.prototype);

@@ -1,5 +1,7 @@
 /** Scripts at the limits of V8: memory, stack and long built-ins. */
+
 import { once } from 'node:events';
+import { totalmem } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { startKvasir } from '../../support/kvasir.js';
@@ -120,6 +122,29 @@ describe('the memory of a running script', () => {
     await send('RPUSH', 'list', ...Array.from({ length: 2000 }, () => 'x'.repeat(100)));
     const source = "local t = {} for i = 1, 3000 do t[i] = redis.call('lrange', 'list', 0, -1) end";
     expect(await send('EVAL', source, 0)).toContain('script-memory-limit');
+  });
+
+  test.each([
+    'new Intl.DateTimeFormat()',
+    'Intl.Collator()',
+    'locale.maximize()',
+    'new locale.constructor("en")',
+  ])('script-memory-limit counts %s', async (item) => {
+    const { send } = await start(['--script-memory-limit', '8mb']);
+    const body = `const [locale, all] = [new Intl.Locale('en'), []]; while (all.length < 20_000) all.push(${item}); return 1`;
+    await send('FUNCTION', 'LOAD', js(body));
+    expect(await send('FCALL', 'f', 0)).toContain('script-memory-limit');
+  });
+
+  test('a heap size in percent limits a script', async () => {
+    const memory = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+    const { send } = await start(
+      [],
+      [`--max-old-space-size-percentage=${((100 * 120 * MB) / memory).toFixed(4)}`],
+    );
+    const source =
+      'local t = {} for i = 1, 400 do t[i] = {} for j = 1, 100000 do t[i][j] = j end end return #t';
+    expect(await send('EVAL', source, 0)).toContain('not enough memory');
   });
 
   test('script-memory-limit stops an operation that never ticks', async () => {
