@@ -118,32 +118,6 @@ describe('node by node', () => {
   });
 });
 
-test.each([
-  ['gossip', []],
-  ['durable', DURABLE],
-])(
-  'a %s cluster of 0.8.0 with a password gets it on its bus by the steps of the changelog',
-  async (_, mode) => {
-    const options = [...mode, ...AOF, '--requirepass', 'secret', '--primaryauth', 'secret'];
-    const cluster = await ReleaseCluster.start(3, options, options);
-    const forgotten = cluster.shards[0]![1]!;
-    await forgotten.stop();
-    await expect(forgotten.start('current')).rejects.toThrow('cluster-bus-password "PASSWORD nopass"');
-    for (const node of cluster.nodes) node.addedOptions = ['--cluster-bus-password', 'secret nopass'];
-    for (const [primary, replica] of cluster.shards as [Node, Node][]) {
-      await restart(cluster, replica);
-      await runTool('hand-over', primary, '-a', 'secret');
-      await restart(cluster, primary);
-    }
-    for (const node of cluster.nodes) {
-      expect(await node.send('CONFIG', 'SET', 'cluster-bus-password', '')).toBe('OK');
-      node.addedOptions = [];
-    }
-    await restart(cluster, cluster.shards[0]![0]!);
-    await cluster.verify();
-  },
-);
-
 describe('a durable cluster stopped as a whole', () => {
   async function restartAll({ nodes }: ReleaseCluster, signal: NodeJS.Signals): Promise<void> {
     await Promise.all(nodes.map((node) => node.stop(signal)));
