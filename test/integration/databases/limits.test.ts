@@ -122,6 +122,14 @@ test.each([
   expect(await noisy.pipeline([words('DEL job0 job1'), words('SET k 1')])).toEqual([2, 'OK']);
 });
 
+test('a lock in a full database can be renewed, but not taken', async () => {
+  await set('maxmemory-policy', 'noeviction');
+  await noisy.send('SET', 'lock', 'token', 'EX', 100);
+  await overfill();
+  const commands = ['SET lock token EX 200', 'SET lock other EX 200', 'SET new token EX 200'];
+  expect(await noisy.pipeline(commands.map(words))).toMatchObject(['OK', FULL, FULL]);
+});
+
 test('the limit is that of the database which grows', async () => {
   await set('maxmemory-policy', 'noeviction');
   await overfill();

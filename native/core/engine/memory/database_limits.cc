@@ -30,6 +30,15 @@ bool may_grow_database(const Command& command, uint64_t flags) {
   return (flags & kCmdDenyoom) != 0 && !command.has(Trait::kMovesElements) && has_keys(command);
 }
 
+// A SET of the value that an expiring key already has. Without it, a worker would lose the job that it is
+// running.
+bool renews_lock(const Keyspace& ks, const Database& db, const Command& command,
+                 std::span<const Slice> argv) {
+  if (command.fullname != "set" || argv.size() == 3) return false;
+  const Entry* const e = db.find(ks.ref(argv[1]));
+  return e != nullptr && e->expire_ms() != kNoExpiry && e->embedded() && e->embedded_value() == argv[2];
+}
+
 // The largest value that the command would store, as far as that is known before it runs.
 size_t largest_value(Keyspace& ks, int db, const Command& command, std::span<const Slice> argv) {
   if (command.program != Program::kNone) return 0;
@@ -78,6 +87,7 @@ bool DatabaseLimits::refuses_command(const Client& c, int db, const Command& com
   // A value above the limit would evict all other keys, and then itself.
   if (!is_full && largest_value(core_.keyspace, db, command, argv) <= limit) return false;
   if (!may_grow_database(command, flags) || !obeys_database_limits(core_, c, command, argv)) return false;
+  if (renews_lock(core_.keyspace, target, command, argv)) return false;
   core_.database_stats.of(target.id()).refusals++;
   return true;
 }
