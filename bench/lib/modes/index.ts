@@ -36,6 +36,7 @@ import { processesBench } from './scale/real-cluster.js';
 import { searchBench } from './search/main.js';
 import { stallsBench } from './stalls.js';
 import { startBench } from './start.js';
+import { FLOODS, tenantsBench } from './tenants.js';
 import { testKitBench } from './test-kit/main.js';
 import { threadsBench } from './threads.js';
 import { planCores } from './threads-curve.js';
@@ -215,6 +216,12 @@ export const MODES = {
     measures: 'how long heavy commands make other clients wait',
     run: stallsBench,
     seconds: (s) => 20 + s.rounds * 25,
+  },
+  tenants: {
+    measures: "a database beside another's flood, with and without limits; --only get,set,copied,fill",
+    times: { rounds: 3, seconds: 2 },
+    run: (s) => tenantsBench(s, requireBenchmark(s)),
+    seconds: (s) => FLOODS.length * 3 * (1 + s.rounds * (0.5 + wholeSeconds(s.seconds))),
   },
   pressure: {
     measures:

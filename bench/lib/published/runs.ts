@@ -32,6 +32,7 @@ export const PUBLISHED_RUNS: readonly string[] = [
   '--stalls --rounds 3',
   '--start',
   '--sweep --rounds 3 --seconds 0.5',
+  '--tenants',
   '--test-kit',
   '--threads --seconds 0.5',
   '--tier --keys 8000000 --rounds 3 --seconds 2 --only reads,pipeline,scripts,latency,hot',
