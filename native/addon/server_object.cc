@@ -350,6 +350,7 @@ Napi::Value ServerObject::stop(const Napi::CallbackInfo& info) {
     kept_.dry_run.reset();
     engine_.reset();
     kept_.cluster_lock.release();
+    kept_.companion_lock.release();
     kept_.emergency_log.set_file("");
     account_.reset();
   }

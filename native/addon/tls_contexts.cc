@@ -160,7 +160,7 @@ TlsContexts::Context TlsContexts::create(const TlsOptions& options, const TlsOpt
   SSL_CTX_set_options(ctx, kNoSsl3 | kNoCompression | kNoRenegotiation | forbidden);
   // Only if TLS 1.3 is allowed: in earlier versions, restricting the key exchange groups would also restrict
   // the curves of client certificates.
-  if ((forbidden & kNoTls13) == 0) prefer_cheap_groups(ctx);
+  if ((forbidden & kNoTls13) == 0 && options.groups.empty()) prefer_cheap_groups(ctx);
   // Idle connections need no buffers.
   SSL_CTX_ctrl(ctx, kCtrlMode, kModeReleaseBuffers, nullptr);
   SSL_CTX_ctrl(ctx, kCtrlReadAhead, 1, nullptr);
@@ -180,6 +180,11 @@ TlsContexts::Context TlsContexts::create(const TlsOptions& options, const TlsOpt
   if (!options.ciphersuites.empty() && SSL_CTX_set_ciphersuites(ctx, options.ciphersuites.c_str()) <= 0) {
     ERR_clear_error();
     return failed("Failed to configure ciphersuites: " + options.ciphersuites);
+  }
+  if (!options.groups.empty() &&
+      SSL_CTX_ctrl(ctx, openssl::kCtrlGroupsList, 0, const_cast<char*>(options.groups.c_str())) <= 0) {
+    ERR_clear_error();
+    return failed("Failed to configure TLS groups: " + options.groups);
   }
   return context;
 }

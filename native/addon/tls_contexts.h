@@ -21,7 +21,7 @@ struct TlsOptions {
   Identity client;       // for outbound connections; if either file is unset, `server` is used
   std::string ca_file, ca_directory, dh_parameters;
   std::string protocols;  // for example "TLSv1.3"; empty means TLSv1.2 and TLSv1.3
-  std::string ciphers, ciphersuites;
+  std::string ciphers, ciphersuites, groups;
   bool prefer_server_ciphers = false;
   bool session_caching = true;
   int64_t session_cache_size = 0;  // 0: unlimited

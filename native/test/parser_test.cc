@@ -165,8 +165,7 @@ TEST(inline_arguments) {
   CHECK_EQ(argv("a '\\'b\\n'\r\n"), "[a]['b\\n]");
   CHECK(whole("a \"b\r\n").error == ParseError::kUnbalancedQuotes);
   CHECK(whole("a 'b'c'd\r\n").error == ParseError::kUnbalancedQuotes);
-  // Nothing ends a line behind a NUL.
-  CHECK_EQ(whole(std::string("a\0b\r\nping\r\n", 11)).requests.size(), 0U);
+  CHECK(whole(std::string("a\0b\r\nping\r\n", 11)).error == ParseError::kNulInInline);
 }
 
 TEST(long_lines_are_refused_at_one_length) {

@@ -53,6 +53,7 @@ const TLS_SETTINGS = [
   ['sni', ' <host>', 'server name to send, and without a CA certificate to verify'],
   ['tls-ciphers', ' <list>', 'ciphers for TLS 1.2, separated by colons'],
   ['tls-ciphersuites', ' <list>', 'cipher suites for TLS 1.3, separated by colons'],
+  ['tls-groups', ' <list>', 'groups for the key exchange, separated by colons'],
   ['insecure', '', 'do not verify certificates'],
 ] as const;
 const TLS_NAMES = TLS_SETTINGS.map(([name]) => name);

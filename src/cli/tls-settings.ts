@@ -14,6 +14,7 @@ export interface TlsOptions {
   readonly key?: string;
   readonly tlsCiphers?: string;
   readonly tlsCiphersuites?: string;
+  readonly tlsGroups?: string;
   readonly insecure?: boolean;
 }
 
@@ -27,9 +28,12 @@ export function tlsSettings(options: TlsOptions, host: string | undefined): TlsS
   const ciphers = cipherList(options);
   check(files, '--cert or --key');
   check({ ciphers }, '--tls-ciphers or --tls-ciphersuites');
+  const ecdhCurve = options.tlsGroups;
+  check({ ecdhCurve }, '--tls-groups');
   return {
     ...files,
     ciphers,
+    ecdhCurve,
     servername: sni,
     seedHost: host,
     rejectUnauthorized: !insecure,

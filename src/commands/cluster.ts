@@ -247,6 +247,9 @@ export const clusterCommands = group('cluster', [
               multiple(block('range', [integer('start-slot'), integer('end-slot')])),
               token('NODE', { name: 'node-token' }),
               string('node-id'),
+              optional(
+                block('auth', [string('username'), string('password')], { token: 'AUTH', since: '9.2.0' }),
+              ),
             ]),
           ),
         ],
@@ -301,7 +304,7 @@ export const clusterCommands = group('cluster', [
         since: '3.0.0',
         complexity: 'O(1)',
         arity: -3,
-        flags: ['admin', 'stale', 'no_async_loading'],
+        flags: ['admin', 'noscript', 'stale', 'no_async_loading'],
         traits: ['needsSettledData'],
         history: [['9.0.0', 'New option `NO ONE`.']],
         arguments: [

@@ -1,5 +1,6 @@
 /** Commands on keys of any type. */
 
+import { restoredAccess, updateCondition } from './shared-arguments.js';
 import {
   block,
   command,
@@ -89,11 +90,7 @@ export const genericCommands = group('generic', [
     categories: ['keyspace'],
     keys: [keyAt(1, ['RW', 'update'])],
     history: [['7.0.0', 'New options `NX`, `XX`, `GT` and `LT`.']],
-    arguments: [
-      key('key', { spec: 0 }),
-      integer('seconds'),
-      optional(oneof('condition', [token('NX'), token('XX'), token('GT'), token('LT')], { since: '7.0.0' })),
-    ],
+    arguments: [key('key', { spec: 0 }), integer('seconds'), updateCondition({ since: '7.0.0' })],
     handler: native('expire'),
   }),
 
@@ -106,11 +103,7 @@ export const genericCommands = group('generic', [
     categories: ['keyspace'],
     keys: [keyAt(1, ['RW', 'update'])],
     history: [['7.0.0', 'New options `NX`, `XX`, `GT` and `LT`.']],
-    arguments: [
-      key('key', { spec: 0 }),
-      unixTime('unix-time-seconds'),
-      optional(oneof('condition', [token('NX'), token('XX'), token('GT'), token('LT')], { since: '7.0.0' })),
-    ],
+    arguments: [key('key', { spec: 0 }), unixTime('unix-time-seconds'), updateCondition({ since: '7.0.0' })],
     handler: native('expireat'),
   }),
 
@@ -286,11 +279,7 @@ export const genericCommands = group('generic', [
     categories: ['keyspace'],
     keys: [keyAt(1, ['RW', 'update'])],
     history: [['7.0.0', 'New options `NX`, `XX`, `GT` and `LT`.']],
-    arguments: [
-      key('key', { spec: 0 }),
-      integer('milliseconds'),
-      optional(oneof('condition', [token('NX'), token('XX'), token('GT'), token('LT')], { since: '7.0.0' })),
-    ],
+    arguments: [key('key', { spec: 0 }), integer('milliseconds'), updateCondition({ since: '7.0.0' })],
     handler: native('pexpire'),
   }),
 
@@ -306,7 +295,7 @@ export const genericCommands = group('generic', [
     arguments: [
       key('key', { spec: 0 }),
       unixTime('unix-time-milliseconds'),
-      optional(oneof('condition', [token('NX'), token('XX'), token('GT'), token('LT')], { since: '7.0.0' })),
+      updateCondition({ since: '7.0.0' }),
     ],
     handler: native('pexpireat'),
   }),
@@ -393,8 +382,7 @@ export const genericCommands = group('generic', [
       string('serialized-value'),
       optional(token('REPLACE', { since: '3.0.0' })),
       optional(token('ABSTTL', { since: '5.0.0' })),
-      optional(integer('seconds', { token: 'IDLETIME', since: '5.0.0' })),
-      optional(integer('frequency', { token: 'FREQ', since: '5.0.0' })),
+      restoredAccess,
     ],
     handler: native('restore'),
   }),

@@ -1,5 +1,6 @@
 /** Expiry of hash fields. */
 
+import { updateCondition } from './shared-arguments.js';
 import {
   block,
   command,
@@ -29,7 +30,7 @@ export const hashExpiryCommands = group('hash', [
     arguments: [
       key('key', { spec: 0 }),
       integer('seconds'),
-      optional(oneof('condition', [token('NX'), token('XX'), token('GT'), token('LT')])),
+      updateCondition(),
       block('fields', [integer('numfields'), multiple(string('field'))], { token: 'FIELDS' }),
     ],
     handler: native('hexpire'),
@@ -46,9 +47,9 @@ export const hashExpiryCommands = group('hash', [
     keys: [keyAt(1, ['RW', 'update'])],
     arguments: [
       key('key', { spec: 0 }),
-      integer('unix-time-seconds'),
-      optional(oneof('condition', [token('NX'), token('XX'), token('GT'), token('LT')], { since: '9.0.0' })),
-      block('fields', [integer('numfields', { spec: 0 }), multiple(string('field'))], { token: 'FIELDS' }),
+      unixTime('unix-time-seconds'),
+      updateCondition({ since: '9.0.0' }),
+      block('fields', [integer('numfields'), multiple(string('field'))], { token: 'FIELDS' }),
     ],
     handler: native('hexpireat'),
   }),
@@ -63,7 +64,7 @@ export const hashExpiryCommands = group('hash', [
     keys: [keyAt(1, ['RO', 'access'])],
     arguments: [
       key('key', { spec: 0 }),
-      block('fields', [integer('numfields', { spec: 0 }), multiple(string('field'))], { token: 'FIELDS' }),
+      block('fields', [integer('numfields'), multiple(string('field'))], { token: 'FIELDS' }),
     ],
     handler: native('hexpiretime'),
   }),
@@ -88,7 +89,7 @@ export const hashExpiryCommands = group('hash', [
           token('PERSIST'),
         ]),
       ),
-      block('fields', [integer('numfields', { spec: 0 }), multiple(string('field'))], { token: 'FIELDS' }),
+      block('fields', [integer('numfields'), multiple(string('field'))], { token: 'FIELDS' }),
     ],
     handler: native('hgetex'),
   }),
@@ -104,7 +105,7 @@ export const hashExpiryCommands = group('hash', [
     keys: [keyAt(1, ['RW', 'update'])],
     arguments: [
       key('key', { spec: 0 }),
-      block('fields', [integer('numfields', { spec: 0 }), multiple(string('field'))], { token: 'FIELDS' }),
+      block('fields', [integer('numfields'), multiple(string('field'))], { token: 'FIELDS' }),
     ],
     handler: native('hpersist'),
   }),
@@ -121,8 +122,8 @@ export const hashExpiryCommands = group('hash', [
     arguments: [
       key('key', { spec: 0 }),
       integer('milliseconds'),
-      optional(oneof('condition', [token('NX'), token('XX'), token('GT'), token('LT')], { since: '9.0.0' })),
-      block('fields', [integer('numfields', { spec: 0 }), multiple(string('field'))], { token: 'FIELDS' }),
+      updateCondition({ since: '9.0.0' }),
+      block('fields', [integer('numfields'), multiple(string('field'))], { token: 'FIELDS' }),
     ],
     handler: native('hpexpire'),
   }),
@@ -138,9 +139,9 @@ export const hashExpiryCommands = group('hash', [
     keys: [keyAt(1, ['RW', 'update'])],
     arguments: [
       key('key', { spec: 0 }),
-      integer('unix-time-milliseconds'),
-      optional(oneof('condition', [token('NX'), token('XX'), token('GT'), token('LT')], { since: '9.0.0' })),
-      block('fields', [integer('numfields', { spec: 0 }), multiple(string('field'))], { token: 'FIELDS' }),
+      unixTime('unix-time-milliseconds'),
+      updateCondition({ since: '9.0.0' }),
+      block('fields', [integer('numfields'), multiple(string('field'))], { token: 'FIELDS' }),
     ],
     handler: native('hpexpireat'),
   }),
@@ -155,7 +156,7 @@ export const hashExpiryCommands = group('hash', [
     keys: [keyAt(1, ['RO', 'access'])],
     arguments: [
       key('key', { spec: 0 }),
-      block('fields', [integer('numfields', { spec: 0 }), multiple(string('field'))], { token: 'FIELDS' }),
+      block('fields', [integer('numfields'), multiple(string('field'))], { token: 'FIELDS' }),
     ],
     handler: native('hpexpiretime'),
   }),
@@ -170,7 +171,7 @@ export const hashExpiryCommands = group('hash', [
     keys: [keyAt(1, ['RO', 'access'])],
     arguments: [
       key('key', { spec: 0 }),
-      block('fields', [integer('numfields', { spec: 0 }), multiple(string('field'))], { token: 'FIELDS' }),
+      block('fields', [integer('numfields'), multiple(string('field'))], { token: 'FIELDS' }),
     ],
     handler: native('hpttl'),
   }),
@@ -197,11 +198,9 @@ export const hashExpiryCommands = group('hash', [
           token('KEEPTTL'),
         ]),
       ),
-      block(
-        'fields',
-        [integer('numfields', { spec: 0 }), multiple(block('data', [string('field'), string('value')]))],
-        { token: 'FIELDS' },
-      ),
+      block('fields', [integer('numfields'), multiple(block('data', [string('field'), string('value')]))], {
+        token: 'FIELDS',
+      }),
     ],
     handler: native('hsetex'),
   }),
@@ -216,7 +215,7 @@ export const hashExpiryCommands = group('hash', [
     keys: [keyAt(1, ['RO', 'access'])],
     arguments: [
       key('key', { spec: 0 }),
-      block('fields', [integer('numfields', { spec: 0 }), multiple(string('field'))], { token: 'FIELDS' }),
+      block('fields', [integer('numfields'), multiple(string('field'))], { token: 'FIELDS' }),
     ],
     handler: native('httl'),
   }),

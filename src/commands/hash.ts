@@ -78,7 +78,7 @@ export const hashCommands = group('hash', [
     keys: [keyAt(1, ['RW', 'access', 'delete'])],
     arguments: [
       key('key', { spec: 0 }),
-      block('fields', [integer('numfields', { spec: 0 }), multiple(string('field'))], { token: 'FIELDS' }),
+      block('fields', [integer('numfields'), multiple(string('field'))], { token: 'FIELDS' }),
     ],
     handler: native('hgetdel'),
   }),

@@ -330,7 +330,7 @@ export const scriptingCommands = group('scripting', [
         complexity: 'O(N) for N bytes of source',
         arity: 3,
         handler: 'typescript',
-        flags: ['noscript', 'stale'],
+        flags: ['denyoom', 'noscript', 'stale'],
         categories: ['scripting'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
         arguments: [string('script')],

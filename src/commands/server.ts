@@ -1,5 +1,6 @@
 /** Server commands: databases, persistence, replication, and those that belong in no other file. */
 
+import { restoredAccess } from './shared-arguments.js';
 import {
   block,
   command,
@@ -167,7 +168,7 @@ export const serverCommands = group('server', [
     summary: 'Internal: a replica asks for the replication log from an offset, or else for a full sync.',
     since: '2.8.0',
     arity: -3,
-    flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
+    flags: ['admin', 'noscript', 'stale', 'no_async_loading', 'no_multi'],
     traits: ['opensReplication'],
     arguments: [string('replicationid'), integer('offset')],
     handler: 'typescript',
@@ -221,8 +222,7 @@ export const serverCommands = group('server', [
       string('serialized-value'),
       optional(token('REPLACE', { since: '3.0.0' })),
       optional(token('ABSTTL', { since: '5.0.0' })),
-      optional(integer('seconds', { token: 'IDLETIME', since: '5.0.0' })),
-      optional(integer('frequency', { token: 'FREQ', since: '5.0.0' })),
+      restoredAccess,
     ],
     handler: native('restore-asking'),
   }),
@@ -309,7 +309,7 @@ export const serverCommands = group('server', [
     summary: 'Internal: asks for a full sync followed by the replication log. Replicas use PSYNC.',
     since: '1.0.0',
     arity: 1,
-    flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
+    flags: ['admin', 'noscript', 'stale', 'no_async_loading', 'no_multi'],
     traits: ['opensReplication'],
     handler: 'typescript',
   }),

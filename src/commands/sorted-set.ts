@@ -1,5 +1,6 @@
 /** Sorted sets, without popping and set algebra. */
 
+import { updateCondition } from './shared-arguments.js';
 import {
   block,
   command,
@@ -36,8 +37,7 @@ export const sortedSetCommands = group('sorted-set', [
     ],
     arguments: [
       key('key', { spec: 0 }),
-      optional(oneof('condition', [token('NX'), token('XX')], { since: '3.0.2' })),
-      optional(oneof('comparison', [token('GT'), token('LT')], { since: '6.2.0' })),
+      updateCondition({ since: '3.0.2' }, { since: '6.2.0' }),
       optional(token('CH', { name: 'change', since: '3.0.2' })),
       optional(token('INCR', { name: 'increment', since: '3.0.2' })),
       multiple(block('data', [double('score'), string('member')])),
@@ -77,7 +77,7 @@ export const sortedSetCommands = group('sorted-set', [
     flags: ['write', 'denyoom', 'fast'],
     categories: ['sortedset'],
     keys: [keyAt(1, ['RW', 'access', 'update'])],
-    arguments: [key('key', { spec: 0 }), integer('increment'), string('member')],
+    arguments: [key('key', { spec: 0 }), double('increment'), string('member')],
   }),
 
   command('zlexcount', {

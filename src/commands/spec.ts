@@ -343,7 +343,10 @@ function rangeSpec(begin: BeginSearch, flags: readonly KeyFlag[], options: Range
   };
 }
 
-type ArgumentOptions = Pick<Argument, 'token' | 'spec' | 'display' | 'summary' | 'since' | 'deprecatedSince'>;
+export type ArgumentOptions = Pick<
+  Argument,
+  'token' | 'spec' | 'display' | 'summary' | 'since' | 'deprecatedSince'
+>;
 
 export function string(name: string, options?: ArgumentOptions): Argument {
   return { name, type: 'string', ...options };

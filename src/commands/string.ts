@@ -248,8 +248,7 @@ export const stringCommands = group('string', [
     arguments: [
       key('key1', { spec: 0 }),
       key('key2', { spec: 0 }),
-      optional(token('LEN')),
-      optional(token('IDX')),
+      optional(oneof('output', [token('LEN'), token('IDX')])),
       optional(integer('min-match-len', { token: 'MINMATCHLEN' })),
       optional(token('WITHMATCHLEN')),
     ],

@@ -32,7 +32,7 @@ export const transactionsCommands = group('transactions', [
     since: '1.2.0',
     complexity: 'The sum of the queued commands',
     arity: -1,
-    flags: ['noscript', 'loading', 'stale', 'skip_commandlog', 'no_mandatory_keys'],
+    flags: ['noscript', 'loading', 'stale', 'no_mandatory_keys'],
     traits: ['skipsQueue', 'runsTransaction', 'exposesData'],
     categories: ['transaction'],
     keys: [keysUnknown(['RO', 'access'], 'Each condition names one key.')],

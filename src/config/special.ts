@@ -207,16 +207,13 @@ export const keyspaceEvents: Codec<number> = {
     const all = (bits & ALL_KEYSPACE_EVENTS) === ALL_KEYSPACE_EVENTS;
     let out = all ? 'A' : '';
     for (const [letter, bit] of Object.entries(keyspaceEventBits)) {
-      // As in Valkey, `A` hides `n` although it does not include it.
-      if (all && (bit & ALL_KEYSPACE_EVENTS || letter === 'n')) continue;
+      if (all && bit & ALL_KEYSPACE_EVENTS) continue;
       if (bits & bit) out += letter;
     }
     return out;
   },
   rewrite(name, bits) {
-    const shown = keyspaceEvents.format(bits);
-    const hidden = bits & keyspaceEventBits.n && !shown.includes('n') ? 'n' : '';
-    return [{ text: `${name} ${quote(shown + hidden)}`, force: bits !== 0 }];
+    return [{ text: `${name} ${quote(keyspaceEvents.format(bits))}`, force: bits !== 0 }];
   },
 };
 

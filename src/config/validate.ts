@@ -84,7 +84,10 @@ export function announcedNodename(value: string): Verdict {
 
 export function announcedIp(value: string): Verdict {
   if (value.length > MAX_IP_LENGTH) return 'cluster-announce-ip is too long';
-  return fitsNodesConf(value) ? null : 'cluster-announce-ip contains invalid character';
+  if (!fitsNodesConf(value)) return 'cluster-announce-ip contains invalid character';
+  return value.includes(':') && !isIPv6(value)
+    ? 'cluster-announce-ip is not a valid IP address or hostname'
+    : null;
 }
 
 export function announcedHostname(value: string): Verdict {

@@ -93,6 +93,8 @@ export interface SaveFileOptions {
   interrupt?: SignalLine | undefined;
   /** The RDB version. */
   version?: number;
+  /** Spell listpacks as Valkey 9.1.0 to 9.1.2 need them (native/core/persist/rdb/back_lengths.h). */
+  shortBackLengths?: boolean;
   /** Omit the checksum even if rdbchecksum is on. */
   skipChecksum?: boolean;
   withoutData?: boolean;

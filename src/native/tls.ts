@@ -18,6 +18,7 @@ export interface TlsOptions {
   protocols: string;
   ciphers: string;
   ciphersuites: string;
+  groups: string;
   preferServerCiphers: boolean;
   sessionCaching: boolean;
   sessionCacheSize: number;

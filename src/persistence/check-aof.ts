@@ -260,8 +260,10 @@ export class AofCheck {
       this.#fail('An annotation ends in zeros');
       return true;
     }
-    // The server does not load a torn line. Other annotations get the verdict of valkey-check-aof.
-    if (line.startsWith('#O') && reader.atEnd) this.#fail('Reached EOF in an offset annotation');
+    if (!line.endsWith('\n') && reader.atEnd) {
+      this.#fail('Torn annotation at the end of the file');
+      return true;
+    }
     if (line.startsWith('#O') && at === this.#logStart) this.#logStart = reader.offset;
     if (truncateTo === null || !line.startsWith('#TS:')) return true;
     const [, digits = '', rest = ''] = /^#TS:([ \t]*[+-]?\d*)(.?)/s.exec(line)!;

@@ -26,7 +26,7 @@ interface CheckRdbOptions {
 
 const NO_OPTIONS: CheckRdbOptions = { stats: false, format: 'table', output: null };
 
-const TYPES = ['string', 'list', 'set', 'zset', 'hash', 'module', 'stream'] as const;
+const TYPES = ['string', 'list', 'set', 'zset', 'hash', 'module', 'stream', 'pathhash'] as const;
 
 /** Formats a ratio as C's printf does for a float: ties round to even. */
 function ratio(of: number, by: number): string {
@@ -62,10 +62,13 @@ const FIELDS: readonly (readonly [name: string, value: (p: RdbProfile) => string
 
 function statistics({ profiles }: RdbFindings, format: Format): string {
   const lines: string[] = [];
-  for (const [db, types] of profiles.entries()) {
+  // Without path hashes, the columns are those of Valkey 9.1.
+  const names = profiles.some((types) => types.at(-1)!.keys > 0) ? TYPES : TYPES.slice(0, -1);
+  for (const [db, all] of profiles.entries()) {
+    const types = all.slice(0, names.length);
     if (format === 'info') {
       for (const [name, value] of FIELDS) {
-        for (const [i, type] of TYPES.entries()) {
+        for (const [i, type] of names.entries()) {
           lines.push(`[info] db.${db}.type.${type}.${name}:${value(types[i]!)}`);
         }
       }
@@ -75,7 +78,7 @@ function statistics({ profiles }: RdbFindings, format: Format): string {
       format === 'csv'
         ? [`db.${db}.${name}`, ...values].join(',')
         : [`db.${db}.${name}`.padEnd(30), ...values.map((value) => value.padEnd(5))].join('\t');
-    lines.push(row('type.name', TYPES));
+    lines.push(row('type.name', names));
     for (const [name, value] of FIELDS) lines.push(row(name, types.map(value)));
   }
   return lines.map((line) => `${line}\n`).join('');

@@ -19,6 +19,8 @@ export interface SyncRequirements {
   oldProtocol: boolean;
   /** The version of RDB that it reads. */
   rdbVersion: number;
+  /** See SaveFileOptions. */
+  shortBackLengths: boolean;
   withoutData: boolean;
   withoutFunctions: boolean;
   /** The connection is the RDB channel of a dual-channel sync. */
@@ -36,6 +38,7 @@ export interface SavePlan {
   target: 'disk' | 'sockets';
   clients: readonly number[];
   rdbVersion: number;
+  shortBackLengths: boolean;
   withoutData: boolean;
   withoutFunctions: boolean;
   rdbChannel: boolean;
@@ -198,12 +201,21 @@ class Step {
   #planSave(clients: number[]): void {
     check(this.save === null, 'one save for replicas runs at a time');
     const all = clients.map((id) => this.replicas.get(id)!);
-    const [{ rdbVersion, withoutData, withoutFunctions, rdbChannel }] = all as [Replica];
-    const special = withoutData || withoutFunctions || rdbChannel || rdbVersion !== this.#settings.rdbVersion;
-    // A filtered or other-version snapshot goes to the sockets if possible, because the file on disk is also
+    const [{ rdbVersion, shortBackLengths, withoutData, withoutFunctions, rdbChannel }] = all as [Replica];
+    const hasOtherFormat = shortBackLengths || rdbVersion !== this.#settings.rdbVersion;
+    const special = withoutData || withoutFunctions || rdbChannel || hasOtherFormat;
+    // A filtered or other-format snapshot goes to the sockets if possible, because the file on disk is also
     // the server's own RDB file.
     const target = all.every((r) => r.eof) && (this.#settings.diskless || special) ? 'sockets' : 'disk';
-    const plan = { target, clients, rdbVersion, withoutData, withoutFunctions, rdbChannel } as const;
+    const plan = {
+      target,
+      clients,
+      rdbVersion,
+      shortBackLengths,
+      withoutData,
+      withoutFunctions,
+      rdbChannel,
+    } as const;
     this.#log(
       `Starting BGSAVE for SYNC with target: ${target === 'disk' ? 'disk' : 'replicas sockets'} using: ` +
         (rdbChannel ? 'dual-channel' : 'normal sync'),
@@ -326,6 +338,7 @@ class Step {
 function sameRequirements(a: SyncRequirements, b: SyncRequirements): boolean {
   return (
     a.rdbVersion === b.rdbVersion &&
+    a.shortBackLengths === b.shortBackLengths &&
     a.withoutData === b.withoutData &&
     a.withoutFunctions === b.withoutFunctions &&
     a.rdbChannel === b.rdbChannel

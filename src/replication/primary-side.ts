@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
+import { needsShortBackLengths } from '../base/valkey-versions.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { SaveFailure, SaveFileOptions } from '../native/rdb.js';
@@ -163,6 +164,7 @@ export class PrimarySide {
       eof: link.eof,
       oldProtocol: wanted === null,
       rdbVersion: link.version >= FIRST_VERSION_OF_80 ? RDB_VERSION : OLD_RDB_VERSION,
+      shortBackLengths: loadsData(link) && needsShortBackLengths(link.version),
       withoutData: link.withoutData,
       withoutFunctions: link.withoutFunctions,
       rdbChannel: link.rdbChannel,
@@ -501,11 +503,17 @@ export class PrimarySide {
 
   #saveToSockets(plan: SavePlan): SyncSnapshot | null {
     const { log, native, rdb } = this.#deps;
-    const { withoutData, withoutFunctions } = plan;
+    const { shortBackLengths, withoutData, withoutFunctions } = plan;
     // The data may have changed while the backups waited for this save.
     const areBackups = plan.clients.every((id) => isBackup(native.replication.describe(id)));
     const version = areBackups && this.#exceedsOldVersion() ? RDB_VERSION : plan.rdbVersion;
-    const options: SaveFileOptions = { ...rdb.replicaOptions(), version, withoutData, withoutFunctions };
+    const options: SaveFileOptions = {
+      ...rdb.replicaOptions(),
+      version,
+      shortBackLengths,
+      withoutData,
+      withoutFunctions,
+    };
     if (withoutData) options.slotImports = [];
     options.skipChecksum = plan.clients.every((id) => native.replication.describe(id)?.skipChecksum);
     if (version < RDB_VERSION && (options.slotImports ?? []).length > 0) {
@@ -551,14 +559,17 @@ function isBackup(link: ReplicaInfo | undefined): boolean {
   return link?.rdbOnly === true && !link.rdbChannel && !link.withoutData;
 }
 
+/** False for tools that only store the file (`rdb-only`) or that use the bare protocol (no `eof`). */
+function loadsData(link: ReplicaInfo): boolean {
+  return link.eof && !link.withoutData && (!link.rdbOnly || link.rdbChannel);
+}
+
 /**
  * Whether the replica cannot load the RDB version that the data needs. It must not get such a file: Valkey replaces
- * its own RDB file before it reads the version, and could not start again. Tools that only store the file
- * (`rdb-only`) or that use the bare protocol (no `eof`) get any version.
+ * its own RDB file before it reads the version, and could not start again.
  */
 function isTooOld(link: ReplicaInfo, neededVersion: number): boolean {
-  const loadsData = link.eof && !link.withoutData && (!link.rdbOnly || link.rdbChannel);
-  return loadsData && neededVersion > RDB_VERSION && link.version < FIRST_VERSION_OF_81;
+  return loadsData(link) && neededVersion > RDB_VERSION && link.version < FIRST_VERSION_OF_81;
 }
 
 /** The replica's name in log lines. */

@@ -43,6 +43,7 @@ const CONFIGURED: readonly ParameterName[] = [
   'tls-protocols',
   'tls-ciphers',
   'tls-ciphersuites',
+  'tls-groups',
   'tls-prefer-server-ciphers',
   'tls-session-caching',
   'tls-session-cache-size',
@@ -198,6 +199,7 @@ export class Tls {
       protocols: config.str('tls-protocols'),
       ciphers: config.str('tls-ciphers'),
       ciphersuites: config.str('tls-ciphersuites'),
+      groups: config.str('tls-groups'),
       preferServerCiphers: config.bool('tls-prefer-server-ciphers'),
       sessionCaching: config.bool('tls-session-caching'),
       sessionCacheSize: config.int('tls-session-cache-size'),
@@ -234,6 +236,7 @@ export class Tls {
       maxVersion: versions.at(-1) ?? 'TLSv1.3',
       honorCipherOrder: preferServerCiphers,
       ciphers: lists.join(':'),
+      ecdhCurve: this.#config.str('tls-groups') || 'auto',
     });
     const own = client.certificate !== '' && client.key !== '';
     const accepting: SecureContextOptions = {

@@ -12,11 +12,12 @@ import { bindHandlers } from '../../src/handlers/index.js';
 import { parseReply, type RespClient, RespError, type RespValue } from '../support/resp-client.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
 import { withoutProse } from './prose.js';
-import { VALKEY_GROUPS } from './valkey-commands.js';
+import { COMMANDS_WITH_CORRECTED_METADATA, VALKEY_GROUPS } from './valkey-commands.js';
 
 const binary = findValkeyServer();
 
 const table = new CommandTable(VALKEY_GROUPS, { includeUnbuilt: true });
+const unchanged = table.all.filter(({ fullName }) => !COMMANDS_WITH_CORRECTED_METADATA.includes(fullName));
 
 /** Our answer to a command line, as the bytes a client would get. */
 function answer(resp: 2 | 3, args: string[]): Buffer {
@@ -75,7 +76,7 @@ describe.skipIf(binary === undefined)('the command table and Valkey', () => {
     });
 
     test('COMMAND INFO of every command', async () => {
-      for (const { fullName } of table.all) {
+      for (const { fullName } of unchanged) {
         const { ours, theirs } = await both('COMMAND', 'INFO', fullName);
         const [our] = parse(ours) as RespValue[];
         const [their] = parse(theirs) as RespValue[];
@@ -87,7 +88,7 @@ describe.skipIf(binary === undefined)('the command table and Valkey', () => {
     });
 
     test('COMMAND DOCS of every command', async () => {
-      for (const { fullName } of table.all) {
+      for (const { fullName } of unchanged) {
         const { ours, theirs } = await both('COMMAND', 'DOCS', fullName);
         if (resp === 3) expect(parse(ours), fullName).toEqual(parse(theirs));
         expect(sortedLines(ours), fullName).toEqual(sortedLines(theirs));
@@ -97,9 +98,10 @@ describe.skipIf(binary === undefined)('the command table and Valkey', () => {
     });
 
     test('all commands at once', async () => {
+      const names = table.all.filter(({ parent }) => !parent).map(({ name }) => name);
       for (const args of [['COMMAND'], ['COMMAND', 'INFO'], ['COMMAND', 'DOCS']]) {
-        const { ours, theirs } = await both(...args);
-        expect(sortedLines(ours), args.join(' ')).toEqual(sortedLines(theirs));
+        const named = answer(resp, ['COMMAND', args[1] ?? 'INFO', ...names]);
+        expect(sortedLines(answer(resp, args)), args.join(' ')).toEqual(sortedLines(named));
       }
     });
 

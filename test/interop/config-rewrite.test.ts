@@ -168,8 +168,8 @@ describe.skipIf(peer === undefined)('CONFIG REWRITE compared with Valkey 9.1.2',
       }
       const ours = readFileSync(join(cwd, 'ours.conf'), 'latin1');
       const theirs = readFileSync(join(cwd, 'theirs.conf'), 'latin1');
-      // Valkey loses the event class `n` when `A` is set.
-      expect(normal(ours.replace('"AKEmn"', '"AKEm"'))).toEqual(normal(theirs));
+      // Valkey 9.1.2 loses the event class `n` when `A` is set.
+      expect(normal(ours.replace('"AnKEm"', '"AKEm"'))).toEqual(normal(theirs.replace('"AnKEm"', '"AKEm"')));
     } finally {
       await server.stop();
     }

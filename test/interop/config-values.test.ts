@@ -264,12 +264,14 @@ function attempts(parameter: Parameter, name: string): string[] {
   return values.filter((value) => !isUnsafeToSet(name, value) && !/-adaptive$/i.test(value));
 }
 
-/** Parameters that Valkey 9.2 has added, or given more values. */
+/** Parameters that Valkey 9.2 has added, or whose values it has changed. */
 const changedInValkey92 = [
   ...NEW_PARAMETERS,
   'commandlog-reply-larger-than',
   'commandlog-request-larger-than',
+  'cluster-announce-ip',
   'cluster-replica-no-failover',
+  'notify-keyspace-events',
   'rdbcompression',
 ];
 

@@ -23,6 +23,17 @@ const BEFORE_VALKEY_92: Readonly<Record<string, object>> = {
   sismember: { arity: 3 },
 };
 
+/** The commands whose flags or documented arguments Valkey has corrected since 9.1.2. */
+export const COMMANDS_WITH_CORRECTED_METADATA = [
+  ...['', 'p', 'h', 'hp'].flatMap((prefix) => [`${prefix}expire`, `${prefix}expireat`]),
+  ...'hexpiretime hpexpiretime httl hpttl hpersist hgetdel hgetex hsetex lcs restore restore-asking'.split(
+    ' ',
+  ),
+  ...'zadd zincrby zinter zinterstore zunion zunionstore psync sync script script|load cluster cluster|replicate'.split(
+    ' ',
+  ),
+];
+
 function withoutAdditions<T extends Declaration>(items: readonly T[]): T[] {
   return items
     .filter((item) => !isAdded(item))

@@ -47,6 +47,7 @@ export const NEW_PARAMETERS: readonly string[] = [
   'tls-alt-cert-file',
   'tls-alt-key-file',
   'tls-alt-key-file-pass',
+  'tls-groups',
 ];
 
 const NEW_INFO_LINE =

@@ -994,6 +994,7 @@ SaveFileOptions from_js(const Napi::Value& value) {
     get_property<bool>(value, "commands"),
     get_property<std::optional<SignalLine>>(value, "interrupt"),
     get_property<std::optional<int64_t>>(value, "version"),
+    get_property<std::optional<bool>>(value, "shortBackLengths"),
     get_property<std::optional<bool>>(value, "skipChecksum"),
     get_property<std::optional<bool>>(value, "withoutData"),
     get_property<std::optional<bool>>(value, "withoutFunctions"),
@@ -1392,6 +1393,7 @@ TlsOptions from_js(const Napi::Value& value) {
     get_property<std::string>(value, "protocols"),
     get_property<std::string>(value, "ciphers"),
     get_property<std::string>(value, "ciphersuites"),
+    get_property<std::string>(value, "groups"),
     get_property<bool>(value, "preferServerCiphers"),
     get_property<bool>(value, "sessionCaching"),
     get_property<int64_t>(value, "sessionCacheSize"),
@@ -1719,6 +1721,7 @@ constexpr Method<BindingContext> kClusterBinding[] = {
   {"indexDefinitions", invoke_method<&ClusterBinding::index_definitions>},
   {"isQueryAbandoned", invoke_method<&ClusterBinding::is_query_abandoned>},
   {"lockFile", invoke_method<&ClusterBinding::lock_file>},
+  {"lockCompanion", invoke_method<&ClusterBinding::lock_companion>},
 };
 
 constexpr Method<BindingContext> kCommandlogBinding[] = {

@@ -147,6 +147,7 @@ struct ClusterBinding : BindingContext {
   std::string index_definitions(int db);
   bool is_query_abandoned(uint64_t client_id, int64_t age_ms);
   std::string lock_file(const std::string& path);
+  std::string lock_companion(const std::string& path);
 };
 
 struct CommandlogBinding : BindingContext {
@@ -575,6 +576,7 @@ struct SaveFileOptions {
   bool commands;
   std::optional<SignalLine> interrupt;
   std::optional<int64_t> version;
+  std::optional<bool> short_back_lengths;
   std::optional<bool> skip_checksum;
   std::optional<bool> without_data;
   std::optional<bool> without_functions;
@@ -860,6 +862,7 @@ struct TlsOptions {
   std::string protocols;
   std::string ciphers;
   std::string ciphersuites;
+  std::string groups;
   bool prefer_server_ciphers;
   bool session_caching;
   int64_t session_cache_size;

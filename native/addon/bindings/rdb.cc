@@ -64,6 +64,7 @@ RdbFileTarget::Options target_options(const Core& core, const SaveFileOptions& h
   to.header.libraries = core.libraries;
   to.header.slots = changing_slots(how);
   to.access = access_kind(core.settings.eviction);
+  if (how.short_back_lengths.value_or(false)) to.back_length = BackLength::kShort;
   if (how.version) to.header.version = static_cast<uint16_t>(*how.version);
   if (how.replication_id) {
     to.header.replication =

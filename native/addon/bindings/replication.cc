@@ -126,6 +126,7 @@ void ReplicationBinding::note_needs(int64_t features) {
 void ReplicationBinding::identify_primary(bool knows_version, bool full_sync) {
   const bool redis = !knows_version || (full_sync && core.dialects.of_file == ModuleDialect::kRedis);
   core.dialects.of_primary = redis ? ModuleDialect::kRedis : ModuleDialect::kValkey;
+  core.dialects.primary_has_fixes = !redis && core.dialects.file_has_fixes;
 }
 
 void ReplicationBinding::shift(int64_t bytes) {

@@ -18,6 +18,7 @@ std::string configure_contexts(TlsContexts& contexts, const TlsOptions& options)
       .protocols = options.protocols,
       .ciphers = options.ciphers,
       .ciphersuites = options.ciphersuites,
+      .groups = options.groups,
       .prefer_server_ciphers = options.prefer_server_ciphers,
       .session_caching = options.session_caching,
       .session_cache_size = options.session_cache_size,

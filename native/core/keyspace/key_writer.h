@@ -146,7 +146,7 @@ class KeyWriter {
     changed_metadata(count);
     if (count > 0) inform_observers();
   }
-  // A change that is saved and propagated, but that WATCH and tracking ignore: consumer groups.
+  // A change that is saved and propagated, but that WATCH and tracking ignore.
   [[gnu::always_inline]] void changed_metadata(uint64_t count = 1) {
     declare(count > 0);
     if (count > 0) ks_.count_changes(count);

@@ -92,6 +92,8 @@ std::string parse_error_reply(ParseError e, char got) {
   switch (e) {
     case ParseError::kBigInline:
       return "ERR Protocol error: too big inline request";
+    case ParseError::kNulInInline:
+      return "ERR Protocol error: embedded NUL byte in inline request";
     case ParseError::kUnbalancedQuotes:
       return "ERR Protocol error: unbalanced quotes in request";
     case ParseError::kBigMultibulkCount:
@@ -122,6 +124,8 @@ const char* parse_error_log(ParseError e) {
   switch (e) {
     case ParseError::kBigInline:
       return "too big inline request";
+    case ParseError::kNulInInline:
+      return "embedded NUL byte in inline request";
     case ParseError::kUnbalancedQuotes:
       return "unbalanced quotes in inline request";
     case ParseError::kBigMultibulkCount:
@@ -230,14 +234,14 @@ void RequestParser::reset_request() {
 
 ParseResult RequestParser::parse_inline(const char** p, const char* end, ArgArena* args, Request* out) {
   // The limit applies to where the line ends, not to how much has arrived, so that acceptance does not depend
-  // on how reads split the input. As in Valkey, a newline after a NUL does not end the line.
+  // on how reads split the input.
   const size_t window = std::min(static_cast<size_t>(end - *p), kInlineMax + 1);
   const auto* nl = static_cast<const char*>(memchr(*p, '\n', window));
-  if (nl != nullptr && memchr(*p, 0, static_cast<size_t>(nl - *p)) != nullptr) nl = nullptr;
   if (nl == nullptr) {
     if (window > kInlineMax) return fail(ParseError::kBigInline);
     return ParseResult::kMore;
   }
+  if (memchr(*p, 0, static_cast<size_t>(nl - *p)) != nullptr) return fail(ParseError::kNulInInline);
   const char* stop = nl;
   if (stop > *p && stop[-1] == '\r') stop--;
   const Slice line(*p, static_cast<size_t>(stop - *p));

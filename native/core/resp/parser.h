@@ -177,6 +177,7 @@ enum class ParseError : uint8_t {
   kNone,
   kBigInline,
   kUnbalancedQuotes,
+  kNulInInline,
   kBigMultibulkCount,
   kMultibulkLength,
   kUnauthMultibulkLength,

@@ -16,6 +16,8 @@ struct ModuleDialects {
   // The AOF may have a base that does not imply Valkey's dialect, so every logged JSON write must name its
   // own (datatypes/json/json_dialect.h).
   bool marks_every_write = false;
+  // Whether those two servers have the fixes of Valkey 9.1.3 (commands/source_rules.h).
+  bool primary_has_fixes = false, file_has_fixes = false;
 };
 
 }  // namespace kvasir

@@ -82,7 +82,7 @@ async function keyByKey(
     } else if (await mixesUpDatabases(view.member(from.id), view.member(to.id))) {
       report.warning(
         `Moving slots from ${from.name} to ${to.name} key by key: with several databases, ` +
-          'atomic migration to Valkey can put writes into the wrong database.',
+          'atomic migration with this version of Valkey can put writes into the wrong database.',
       );
       byKeys.add(move);
     }

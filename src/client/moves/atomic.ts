@@ -3,6 +3,7 @@
 import { parseInfo } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { sleep } from '../../base/timers.js';
+import { hasRecentFixes } from '../../base/valkey-versions.js';
 import { ranges, type SlotSet } from '../../cluster/view/slot-set.js';
 import { databases } from '../cluster/keys.js';
 import { type Member, readMember } from '../cluster/view.js';
@@ -35,16 +36,21 @@ export async function migratesAtomically({ connection }: Member): Promise<boolea
 }
 
 /**
- * Whether an atomic migration may put writes into the wrong database. A Valkey 9.1 target passes the source's SELECTs on to its
- * replicas, and then forgets them. It also misplaces the writes that a Valkey source sends after its snapshot.
+ * Whether an atomic migration may put writes into the wrong database. Before 9.0.7 and 9.1.3, a Valkey target passes the source's SELECTs on to its
+ * replicas, and then forgets them. Such a source omits the SELECT after its snapshot, which only Kvasir makes up for.
  */
 export async function mixesUpDatabases(from: Member, to: Member): Promise<boolean> {
-  if ((await databases(from.connection)) === 1 || (await isKvasir(to))) return false;
-  return !(await isKvasir(from)) || to.lines.some(({ primaryId }) => primaryId === to.id);
+  if ((await databases(from.connection)) === 1) return false;
+  const target = await identify(to);
+  if (target === 'kvasir') return false;
+  const hasReplica = to.lines.some(({ primaryId }) => primaryId === to.id);
+  return (await identify(from)) === 'faulty-valkey' || (target === 'faulty-valkey' && hasReplica);
 }
 
-async function isKvasir({ connection }: Member): Promise<boolean> {
-  return parseInfo(String(await connection.request(['INFO', 'server']))).kvasir_version !== undefined;
+async function identify({ connection }: Member): Promise<'kvasir' | 'fixed-valkey' | 'faulty-valkey'> {
+  const info = parseInfo(String(await connection.request(['INFO', 'server'])));
+  if (info.kvasir_version !== undefined) return 'kvasir';
+  return hasRecentFixes(info.valkey_version ?? '') ? 'fixed-valkey' : 'faulty-valkey';
 }
 
 /**

@@ -40,6 +40,7 @@ export const tls = [
   text('tls-protocols', null, { description: 'Allowed versions, such as `TLSv1.3`.' }),
   text('tls-ciphers', null, { description: 'Ciphers up to TLS 1.2.' }),
   text('tls-ciphersuites', null, { description: 'Cipher suites of TLS 1.3.' }),
+  text('tls-groups', null, { description: 'Groups for the key exchange, such as `X25519:P-256`.' }),
   bool('tls-prefer-server-ciphers', false, { description: "Choose the cipher by the server's order." }),
   text('tls-dh-params-file', null, { description: 'Diffie-Hellman parameters.', flags: VOLATILE }),
   bool('tls-session-caching', true, { description: 'Let clients resume sessions.' }),

@@ -196,7 +196,11 @@ export class LuaEngine implements FunctionEngine {
     try {
       fn = this.#scripts.load(`return ${source}`, '@ldb_eval');
     } catch {
-      fn = this.#scripts.load(source, '@ldb_eval');
+      try {
+        fn = this.#scripts.load(source, '@ldb_eval');
+      } catch (error) {
+        throw error instanceof LuaError ? new LuaError(`Error compiling code: ${messageOf(error)}`) : error;
+      }
     }
     return this.#scripts.run(fn)[0];
   }

@@ -24,7 +24,8 @@ export function nameErrorInValkey(names: Iterable<string | number>): string | nu
     const name = String(given);
     // Lua writes some numbers with a sign or an exponent, which a name cannot have.
     if (toText(given) !== name) return `the name of function ${name} must be given as a string`;
-    if (seen.has(name.toLowerCase())) return `function ${name} differs from another only in case`;
+    if (seen.has(name.toLowerCase()))
+      return `Function already exists in the library: ${name} differs from another only in case`;
     seen.add(name.toLowerCase());
   }
   return null;

@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { formatDouble, type RespVersion } from '../../base/reply.js';
+import { versionNumber } from '../../base/valkey-versions.js';
 import { REDIS_VERSION, VALKEY_VERSION } from '../../base/version.js';
 import { apply } from '../../native/joined.js';
 import type { ReplyValue } from '../../native/scripts.js';
@@ -45,11 +46,6 @@ const NO_DEBUGGER: DebugFunctions = { breakpoint: () => false, debug: () => [] }
 function fail(text: string): never {
   throw raised(errorTable(text), 1);
 }
-
-const versionNumber = (version: string): number => {
-  const [major = 0, minor = 0, patch = 0] = version.split('.').map(Number);
-  return (major << 16) | (minor << 8) | patch;
-};
 
 const NO_ARGUMENTS = 'ERR Please specify at least one argument for this call';
 const BAD_ARGUMENTS = 'ERR Command arguments must be strings or integers';

@@ -13,6 +13,7 @@ import { readRestoreLimit, type SizeChecker, type SizeObstacle, sizeChecker } fr
 import {
   commandsThatBuild,
   encodingOf,
+  fitsRestore,
   isModuleValue,
   isRestored,
   sampleCommands,
@@ -101,7 +102,7 @@ export class TargetCheck {
       const { key, data } = record;
       if (data.length > this.restoreLimit) await this.#addLarge(record);
       else if (data.length > 0) {
-        const kind = `${this.target.shardOf(key).name} ${encodingOf(data)}`;
+        const kind = `${this.target.shardOf(key).name} ${encodingOf(data)} ${fitsRestore(this.target, data, this.restoreLimit)}`;
         if (data.length < (this.#samples.get(kind)?.data.length ?? Infinity)) this.#samples.set(kind, record);
       }
     }

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { monotonicMs } from '../../base/clock.js';
 import { ReplyError } from '../../base/reply-reader.js';
+import { hasRecentFixes } from '../../base/valkey-versions.js';
 import type { Argument } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { getKeys, type KeyReference } from '../../commands/keys.js';
@@ -21,6 +22,7 @@ import {
   destinationOf,
   dialectOf,
   keepsDeadline,
+  markedAsFixed,
   sortPatterns,
   splitByKey,
   toClientSyntax,
@@ -182,7 +184,8 @@ export class Replayer {
     const parts = writer.target.clustered && !source.clustered ? splitByKey(name, args, keys) : null;
     const fromRedis = source.info.valkey_version === undefined;
     if (name.startsWith('json.')) this.context.importMode.requireDialect(dialectOf(words[0]!, fromRedis));
-    for (const part of parts ?? [toClientSyntax(name, words, args)]) {
+    const whole = hasRecentFixes(source.info.valkey_version ?? '') ? markedAsFixed(name, args) : args;
+    for (const part of parts ?? [toClientSyntax(name, words, whole)]) {
       const key = parts === null ? first : (part[1] as Buffer).toString('latin1');
       this.#send(key, withDialect(part, words[0]!, fromRedis));
     }

@@ -4,16 +4,16 @@ import type { Argument } from '../../client/connection.js';
 import type { KeyReference } from '../../commands/keys.js';
 import type { KeyName } from '../server/shard.js';
 
-/** The positions of the options of XADD or XTRIM, by lower-case name. They end at the entry ID. */
-function streamOptions(words: readonly string[]): Map<string, number> {
-  const options = new Map<string, number>();
+/** The positions of every LIMIT of XADD or XTRIM. The options end at the entry ID. */
+function streamLimits(words: readonly string[]): Set<number> {
+  const limits = new Set<number>();
   for (let i = 2; i < words.length && !/^[\d*]/.test(words[i]!); i++) {
     const option = words[i]!.toLowerCase();
-    options.set(option, i);
+    if (option === 'limit') limits.add(i);
     if (option.startsWith('idmp')) i += option === 'idmp' ? 2 : 1;
     if (/^(maxlen|minid|limit)$/.test(option)) i += /^[=~]$/.test(words[i + 1] ?? '') ? 2 : 1;
   }
-  return options;
+  return limits;
 }
 
 /** The key that MOVE or COPY writes, which can be in another database than `db`. Null for other commands. */
@@ -53,13 +53,26 @@ function keepLastTime(options: Buffer[]): Buffer[] {
   return options.filter((_, i) => !overridden.includes(i));
 }
 
+/** Before Valkey 9.2, an empty bound of a score range meant 0. */
+const withNumericBounds = (args: Buffer[], min: number): Buffer[] =>
+  args.map((arg, i) =>
+    (i === min || i === min + 1) && /^\(?$/.test(`${arg}`) ? Buffer.from(`${arg}0`) : arg,
+  );
+
+/** Adds the mark of native/core/commands/source_rules.h, for a source that has the fixes of Valkey 9.1.3. */
+export function markedAsFixed(name: string, args: Buffer[]): Buffer[] {
+  return /^z(inter|range)store$/.test(name)
+    ? args.with(0, Buffer.from(`z${name.slice(1).toUpperCase()}`))
+    : args;
+}
+
 export function toClientSyntax(name: string, words: readonly string[], args: Buffer[]): Buffer[] {
   switch (name) {
     case 'xadd':
     case 'xtrim': {
       // The primary has made the trim exact, which excludes LIMIT.
-      const limit = streamOptions(words).get('limit');
-      return limit === undefined ? args : args.toSpliced(limit, 2);
+      const limits = streamLimits(words);
+      return args.filter((_, i) => !limits.has(i) && !limits.has(i - 1));
     }
     case 'hsetex':
     case 'hpexpireat': {
@@ -69,6 +82,10 @@ export function toClientSyntax(name: string, words: readonly string[], args: Buf
       const options = keepLastTime([...args.slice(2, start), ...args.slice(end)]);
       return [...args.slice(0, 2), ...options, ...args.slice(start, end)];
     }
+    case 'zremrangebyscore':
+      return withNumericBounds(args, 2);
+    case 'zrangestore':
+      return words.slice(5).some((word) => /^byscore$/i.test(word)) ? withNumericBounds(args, 3) : args;
     case 'msetex': {
       const end = 2 + Number(words[1]) * 2;
       return [...args.slice(0, end), ...keepLastTime(args.slice(end))];

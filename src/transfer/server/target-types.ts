@@ -2,6 +2,7 @@
 
 import { KEY_TYPES } from '../../base/key-types.js';
 import { ReplyReader } from '../../base/reply-reader.js';
+import { needsShortBackLengths, versionNumber } from '../../base/valkey-versions.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Deployment } from './deployment.js';
@@ -38,9 +39,25 @@ export function isBuiltByRestore({ key, data }: DataRecord): boolean {
   return builtByRestore.get(type)!;
 }
 
+/** The heads of the listpack elements whose length has two spellings (native/core/persist/rdb/back_lengths.h). */
+const AMBIGUOUS_HEADS = ['f0fa3f0000', 'f0faff1f00', 'f0faffff0f'].map((hex) => Buffer.from(hex, 'hex'));
+const LEAST_AMBIGUOUS_BYTES = 16_383;
+/** The RDB types of hashes, sorted sets, lists, sets and streams that consist of listpacks. */
+const LISTPACK_TYPES = new Set([16, 17, 18, 20, 21]);
+
+/** Whether the target may refuse the payload's listpacks. Redis would even store them, and fail when it reads them. */
+function mayMisreadListpack({ info }: Deployment, payload: Buffer): boolean {
+  if (payload.length <= LEAST_AMBIGUOUS_BYTES || !LISTPACK_TYPES.has(payload[0]!)) return false;
+  if (info.kvasir_version !== undefined) return false;
+  if (info.valkey_version !== undefined && !needsShortBackLengths(versionNumber(info.valkey_version)))
+    return false;
+  return AMBIGUOUS_HEADS.some((head) => payload.includes(head));
+}
+
 /** Whether the target takes the payload as it is. */
 export const fitsRestore = (target: Deployment, data: Buffer, restoreLimit: number): boolean =>
   data.length <= restoreLimit &&
+  !mayMisreadListpack(target, data) &&
   (!needsValkey9(data) || Number.parseInt(target.info.valkey_version ?? '', 10) >= 9);
 
 /** Whether the target gets the value by one RESTORE, and not by ordinary commands. */

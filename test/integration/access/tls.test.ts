@@ -203,6 +203,7 @@ describe('configuration', () => {
       ['tls-protocols', 'TLSv9', 'Invalid tls-protocols specified.'],
       ['tls-ciphers', 'none', 'Failed to configure ciphers: none'],
       ['tls-ciphersuites', 'none', 'Failed to configure ciphersuites: none'],
+      ['tls-groups', 'none', 'Failed to configure TLS groups: none'],
       ['tls-dh-params-file', certificates.ca, 'failed to read DH params.'],
       ['tls-ca-cert-file', '', 'Either tls-ca-cert-file or tls-ca-cert-dir must be specified'],
     ] as const) {
@@ -211,6 +212,18 @@ describe('configuration', () => {
       await server.logged(new RegExp(line.replaceAll('.', '\\.')), from);
       expect(await refusal('client')).toBe('');
     }
+  });
+
+  test('tls-groups limits the key exchange', async () => {
+    const handshake = (ecdhCurve: string) => {
+      const socket = tlsConnect({ port, host: '127.0.0.1', ...certificates.client(), ecdhCurve });
+      return once(socket, 'secureConnect').finally(() => socket.destroy());
+    };
+    await set('tls-groups', 'P-384');
+    await handshake('P-384:X25519');
+    await expect(handshake('X25519')).rejects.toThrow();
+    await set('tls-groups', '');
+    await handshake('X25519');
   });
 
   test('protocols and ciphers', async () => {

@@ -6,6 +6,7 @@ import { Connection, type Endpoint } from './connection.js';
 import { type RuleName, rules } from './explained.js';
 import type { Mismatch, Sides } from './pair.js';
 import { encode, formatBytes, parseReply, quote, text } from './resp.js';
+import { differsOnlyInEncoding } from './versions.js';
 
 const DATABASES = 16;
 const EXPIRY_TOLERANCE: RuleName = 'ttl in ms';
@@ -101,7 +102,7 @@ export async function compareKeyspaces(sides: Sides): Promise<Mismatch | null> {
     for (let i = 0; i < Math.max(a.length, b.length); i++) {
       const [x, y] = [a[i], b[i]];
       if (x !== undefined && y !== undefined) {
-        if (x.bytes.equals(y.bytes)) continue;
+        if (x.bytes.equals(y.bytes) || differsOnlyInEncoding(x.bytes, y.bytes)) continue;
         if (x.rule && rules[x.rule].same(parseReply(x.bytes), parseReply(y.bytes))) continue;
       }
       const shown = (aspect: Aspect | undefined): string =>

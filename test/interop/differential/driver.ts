@@ -23,6 +23,7 @@ import { compareIncrements, type Increment } from './increments.js';
 import { type Command, type Mismatch, Pair, type Sides } from './pair.js';
 import { Random } from './random.js';
 import { encode, items, type Reply, text } from './resp.js';
+import { isIncomparable, reference as referenceVersion } from './versions.js';
 
 /** The unit of work for one connection: a pipeline of commands, or an `Episode` (grammar/pattern.ts). */
 export interface Batch {
@@ -174,7 +175,8 @@ class RoundGenerator {
       const [step, ...more] = this.singles.next(this.context);
       if (step === undefined || more.length > 0 || isEpisode(step) || step.silent || step.closes) continue;
       const names = namesOf(step.args);
-      if (names.some((name) => except.has(name)) || this.isUnsupported(names)) continue;
+      if (names.some((name) => except.has(name)) || this.isUnsupported(names) || isIncomparable(step.args))
+        continue;
       return step;
     }
     throw new Error('the chosen grammars have no single command');
@@ -202,6 +204,7 @@ class RoundGenerator {
           throw new Error('the subject has none of the commands of the chosen grammars');
         continue;
       }
+      if (steps.some((step) => !isEpisode(step) && isIncomparable(step.args))) continue;
       for (const step of steps) {
         if (isEpisode(step)) episode = step;
         else {
@@ -251,6 +254,7 @@ export async function run(sides: Sides, options: RunOptions): Promise<RunResult>
       return shapes;
     }),
   );
+  referenceVersion.isValkey92 = theirs!.has('phset');
   const notBuilt = new Map<string, number>();
   const lacking = (name: string): boolean => {
     if (ours!.has(name) || !theirs!.has(name)) return false;

@@ -7,6 +7,7 @@ import { NEW_PARAMETERS, withoutNewInfo } from '../../support/valkey-9-2.js';
 import { withoutProse } from '../prose.js';
 import { COMMANDS_NOT_IN_VALKEY } from '../valkey-commands.js';
 import { items, type Reply, text } from './resp.js';
+import { differsOnlyInEncoding, isReworded, reference } from './versions.js';
 
 export interface Rule {
   readonly reason: string;
@@ -15,7 +16,8 @@ export interface Rule {
 }
 
 /** Applies to every reply: HELP and the command documentation are in each server's own words. */
-export const equalIgnoringProse = (a: Buffer, b: Buffer): boolean => withoutProse(a).equals(withoutProse(b));
+export const equalIgnoringProse = (a: Buffer, b: Buffer): boolean =>
+  differsOnlyInEncoding(a, b) || isReworded(a, b) || withoutProse(a).equals(withoutProse(b));
 
 /** Two servers read their clocks at different moments; busy machines stretch the gap. */
 const CLOCK_TOLERANCE_MS = 3000;
@@ -72,6 +74,14 @@ const isTime = (list: readonly Reply[], i: number): boolean => {
   return ((kinds === '$$::' || kinds === '$*::') && i === 2) || (kinds === '$::' && i === 1);
 };
 
+/** Valkey 9.1.2 counts trimmed entries in the lag of a group. */
+const isOverstatedLag = (ours: readonly Reply[], theirs: readonly Reply[], i: number): boolean =>
+  !reference.isValkey92 &&
+  i > 0 &&
+  theirs[i - 1]!.value === 'lag' &&
+  ours[i]!.type === ':' &&
+  theirs[i]!.type === ':';
+
 const equalIgnoringTimes = (a: Reply, b: Reply): boolean => {
   if (!Array.isArray(a.value) || !Array.isArray(b.value)) {
     return a.type === b.type && a.value === b.value;
@@ -79,7 +89,9 @@ const equalIgnoringTimes = (a: Reply, b: Reply): boolean => {
   const [ours, theirs] = [items(a), items(b)];
   if (a.type !== b.type || ours.length !== theirs.length) return false;
   return ours.every((item, i) =>
-    isTime(theirs, i) ? closeTimes(item, theirs[i]!) : equalIgnoringTimes(item, theirs[i]!),
+    isTime(theirs, i)
+      ? closeTimes(item, theirs[i]!)
+      : isOverstatedLag(ours, theirs, i) || equalIgnoringTimes(item, theirs[i]!),
   );
 };
 
@@ -139,6 +151,14 @@ export const rules = {
     reason: 'each server notes the time at which it delivers an entry or hears from a consumer',
     same: equalIgnoringTimes,
   },
+  'deletion codes': {
+    reason:
+      'with ACKED, Redis reports a missing entry as kept if a group has not read that far, and Valkey does not',
+    same: (a, b) =>
+      a.type === '*' &&
+      items(a).length === items(b).length &&
+      items(a).every((code, i) => [text(code), '2'].includes(text(items(b)[i]!))),
+  },
   unordered: {
     reason: 'the order follows the hash seed, which every server draws at random',
     same: (a, b) => unorderedForm(a) === unorderedForm(b),
@@ -183,11 +203,13 @@ export const rules = {
     same: (a, b) => a.type === ':' && b.type === ':',
   },
   hello: {
-    reason: 'the connection’s id is its own',
+    reason: 'the connection’s id and the version are the server’s own',
     same: (a, b) => {
       const masked = (reply: Reply): string =>
         items(reply)
-          .map((item, i, all) => (i > 0 && text(all[i - 1]!) === 'id' ? item.type : JSON.stringify(item)))
+          .map((item, i, all) =>
+            i > 0 && /^(id|version)$/.test(text(all[i - 1]!)) ? item.type : JSON.stringify(item),
+          )
           .join();
       return a.type === b.type && a.type !== '-' && masked(a) === masked(b);
     },

@@ -23,7 +23,7 @@ export interface RawResult {
 }
 
 /** Matches the connection id in a HELLO reply, whose value and length differ between the servers. */
-const MASKED = /(\$2\r\nid\r\n):\d+/g;
+const MASKED = /(\$2\r\nid\r\n|version\r\n\$5\r\n)[:.\d]+/g;
 /** A reply to HELLO is longer than this. */
 const MASK_FROM = 60;
 
@@ -306,10 +306,15 @@ export async function fuzzProtocol(
     subject: await Connection.open(sides.subject),
     reference: await Connection.open(sides.reference),
   };
+  const refusesNul = /valkey_version:9\.[2-9]/.test(
+    `${(await probe.reference.call('INFO', 'server')).value}`,
+  );
   try {
     for (; done < sessions && differences.length < limit; done++) {
       const random = new Random(seed, 0x4000_0000 + done);
-      const parts = pieces(random, withoutLostByte(session(random)));
+      const bytes = withoutLostByte(session(random));
+      // Valkey 9.1 never answers an inline command with a NUL.
+      const parts = pieces(random, refusesNul ? bytes : bytes.replaceAll('\0', '0'));
       const difference = await compareSession(sides, probe, parts);
       if (difference !== null) {
         const sent = parts.map((part) => `    ${formatBytes(Buffer.from(part, 'latin1'), 2000)}`).join('\n');

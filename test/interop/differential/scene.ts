@@ -269,6 +269,7 @@ function masked(reply: Reply, ids: ReadonlyMap<string, number>): Reply {
   if (Array.isArray(reply.value))
     return { type: reply.type, value: reply.value.map((item) => masked(item, ids)) };
   if (reply.value === null) return reply;
+  if (reply.type === '$' && /^9\.\d\.\d$/.test(reply.value)) return { type: '$', value: 'a version' };
   if (reply.type === ':' && ids.has(reply.value))
     return { type: ':', value: `client ${ids.get(reply.value)}` };
   if (reply.type === '+') {

@@ -6,8 +6,10 @@
 #include "commands/expire_args.h"
 #include "commands/handlers.h"
 #include "commands/memory_room.h"
+#include "commands/propagation_batch.h"
 #include "commands/replica_needs.h"
 #include "commands/slicing.h"
+#include "persist/aof/aof_object.h"
 #include "persist/foreign/rdb_unsupported.h"
 #include "persist/rdb/dump_payload.h"
 #include "persist/rdb/rdb_file.h"
@@ -86,6 +88,26 @@ ReplicaFeatures needs_of_payload(Slice payload, Type type) {
   return reader | descriptor_of(type).replica_needs | (extended ? kFeatureRedisStreams : 0);
 }
 
+// Replaces the running command with those that build the entry.
+void propagate_commands(const Call& call, const Entry& e) {
+  propagate_overwrite(call, e.key());
+  std::string commands;
+  AofCommands out(&commands);
+  aof_write_entry(out, e);
+  Slice rest = commands;
+  const auto take = [&](size_t size) {
+    const Slice text(rest.data, size);
+    rest = rest.view().substr(size + 2);
+    return text;
+  };
+  const auto take_length = [&] { return std::strtoull(take(rest.view().find('\r')).data + 1, nullptr, 10); };
+  while (!rest.empty()) {
+    std::vector<Slice> argv(take_length());
+    for (Slice& word : argv) word = take(take_length());
+    call.propagation().also(argv);
+  }
+}
+
 // RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]
 void restore_command(Call& call) {
   Keyspace& ks = call.ks();
@@ -100,15 +122,14 @@ void restore_command(Call& call) {
   int64_t deadline_ms;
   if (!parse_i64(call.arg(2), &deadline_ms)) return call.not_an_integer();
   if (deadline_ms < 0) return reply.error("ERR Invalid TTL value, must be >= 0");
+  const bool expires = deadline_ms != 0;
+  if (expires && !options.absttl && __builtin_add_overflow(deadline_ms, ks.now_ms, &deadline_ms)) {
+    return reply.errorf("ERR invalid expire time in '%s' command", call.command.fullname.c_str());
+  }
   const Slice payload = call.arg(3);
   uint16_t version;
   if (!payload_valid(call.core, payload, &version)) {
     return reply.error("ERR DUMP payload version or checksum are wrong");
-  }
-  const bool expires = deadline_ms != 0;
-  if (expires && !options.absttl) {
-    // As in Valkey, a sum that overflows wraps to a time in the past.
-    deadline_ms = static_cast<int64_t>(static_cast<uint64_t>(deadline_ms) + static_cast<uint64_t>(ks.now_ms));
   }
   RdbInput in({payload.data, payload.size - kPayloadFooterBytes});
   in.version = version;
@@ -155,7 +176,10 @@ void restore_command(Call& call) {
   key.set(e);
   ks.set_access(e, options.freq, options.idle_s);
   const bool relative = expires && !options.absttl;
-  if ((relative || !converted.empty()) && call.propagating()) {
+  if (in.has_ambiguous_length && call.propagating()) {
+    // No payload of this value is readable by every replica (persist/rdb/back_lengths.h).
+    propagate_commands(call, *e);
+  } else if ((relative || !converted.empty()) && call.propagating()) {
     char digits[kInt64Chars];
     std::vector<Slice> argv(call.argv.begin(), call.argv.end());
     argv[2] = {digits, format_i64(digits, deadline_ms)};

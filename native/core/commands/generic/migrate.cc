@@ -24,11 +24,16 @@ struct Options {
   int64_t timeout_ms = kDefaultTimeoutMs, db = 0;
 };
 
+// Monitors see a rejected request too, so this does not depend on the other options.
+void redact_credentials(const Call& call) {
+  for (int i = 6; i < call.argc() && !equals_nocase(call.arg(i), "keys"); i++) {
+    int secrets = equals_nocase(call.arg(i), "auth") ? 1 : equals_nocase(call.arg(i), "auth2") ? 2 : 0;
+    for (; secrets > 0; secrets--) call.redact(++i);
+  }
+}
+
 bool parse_options(const Call& call, Options* o) {
-  const auto secret = [&](int i) {
-    call.redact(i);
-    return call.arg(i);
-  };
+  redact_credentials(call);
   for (int i = 6; i < call.argc(); i++) {
     const Slice word = call.arg(i);
     const int more = call.argc() - 1 - i;
@@ -39,9 +44,9 @@ bool parse_options(const Call& call, Options* o) {
     } else if (equals_nocase(word, "auth") && more >= 1) {
       // An AUTH after AUTH2 replaces only the password.
       if (o->auth.empty()) o->auth.resize(1);
-      o->auth.back() = secret(++i);
+      o->auth.back() = call.arg(++i);
     } else if (equals_nocase(word, "auth2") && more >= 2) {
-      o->auth = {secret(i + 1), secret(i + 2)};
+      o->auth = {call.arg(i + 1), call.arg(i + 2)};
       i += 2;
     } else if (equals_nocase(word, "keys")) {
       if (!call.arg(3).empty()) {

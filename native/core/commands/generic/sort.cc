@@ -5,6 +5,7 @@
 
 #include "base/hashing/crc16.h"
 #include "base/math/numbers.h"
+#include "commands/float_args.h"
 #include "commands/found_value.h"
 #include "commands/generic/sort_pattern.h"
 #include "commands/handlers.h"
@@ -179,6 +180,7 @@ class Sort {
   std::vector<Sortable> elements_;
   int64_t first_ = 0, end_ = 0;  // the window of LIMIT in elements_
   bool numbers_ = true;
+  bool is_portable_ = true;  // see is_portable_float()
 };
 
 // A negative offset means 0, and a negative count means all remaining elements.
@@ -264,7 +266,9 @@ void Sort::weigh(Sortable* s, const SortValue& v) {
   if (!o_.alpha) {
     // Text after a NUL is ignored.
     const Slice text = up_to_nul(v.text);
-    if (!parse_double(text, &s->score)) numbers_ = false;
+    if (parse_double(text, &s->score)) return;
+    is_portable_ = false;
+    if (text.empty() || !parse_as_strtod(text, &s->score) || errno == ERANGE) numbers_ = false;
     return;
   }
   const bool is_stable = v.text.data == s->text.data || v.buffer != nullptr;
@@ -368,7 +372,7 @@ void Sort::store() {
   const size_t n = size() * std::max<size_t>(o_.get.size(), 1);
   // If BY or GET reads other keys, the result is propagated instead of the command. A replica that ran the
   // command would see expired hash fields, and might order elements of equal weight differently.
-  const bool propagate_result = call_.propagating() && o_.reads_other_keys();
+  const bool propagate_result = call_.propagating() && (o_.reads_other_keys() || !is_portable_);
   if (n == 0) {
     if (delete_destination(call_, k) && propagate_result) propagate_overwrite(call_, k.key);
     return call_.reply().integer(0);

@@ -255,7 +255,7 @@ void wait_command(Call& call) {
     return;
   }
   auto what = std::make_unique<WaitsForReplicas>();
-  if (!parse_i64(call.arg(1), &what->replicas)) return call.not_an_integer();
+  if (!parse_in_range(call, 1, 0, INT32_MAX, &what->replicas)) return;
   if (!parse_block_ms(call, 2, &what->deadline_ms)) return;
   if (refuse_replaced_write(call, what->aof)) return;
   what->offset = call.client.write_offset;
@@ -269,7 +269,7 @@ void waitaof_command(Call& call) {
   auto what = std::make_unique<WaitsForReplicas>();
   what->aof = true;
   int64_t local = 0;
-  if (!parse_in_range(call, 1, 0, 1, &local) || !parse_positive(call, 2, &what->replicas) ||
+  if (!parse_in_range(call, 1, 0, 1, &local) || !parse_in_range(call, 2, 0, INT32_MAX, &what->replicas) ||
       !parse_block_ms(call, 3, &what->deadline_ms)) {
     return;
   }

@@ -9,6 +9,7 @@
 
 #include "base/math/numbers.h"
 #include "datatypes/hash/descriptor.h"
+#include "datatypes/hash/hash_value.h"
 #include "persist/element_codec.h"
 #include "persist/rdb/rdb_pack.h"
 #include "persist/type_codec.h"
@@ -26,7 +27,7 @@ RdbType type(CollectionView c) {
 void save(RdbWriter& out, CollectionView c) {
   if (c.encoding == Encoding::kPackedListpack) {
     Listpack lp = listpack_of(PackedHashView(c.data));
-    out.string(lp.image());
+    out.listpack(lp.image());
     return lp.destroy();
   }
   const bool deadlines = hash_has_deadlines(c);
@@ -85,7 +86,7 @@ std::optional<Listpack> read_pack(RdbInput& in, RdbType type) {
     lp = listpack_of_ziplist(bytes);
   } else if (type == RdbType::kHashZipmap) {
     lp = listpack_of_zipmap(bytes);
-  } else if (Listpack::valid(bytes)) {
+  } else if (accept_listpack(in, &bytes, &scratch)) {
     lp = Listpack::copy_of(bytes);
   }
   if (lp && !distinct(*lp, 2)) {
@@ -205,9 +206,9 @@ bool load_redis_listpack(RdbInput& in, const EncodingLimits& limits, Collection*
   Slice bytes;
   std::string scratch;
   if (!in.string(&bytes, &scratch)) return false;
-  const ListpackView lp(bytes.data);
-  if (!Listpack::valid(bytes) || lp.size() % 3 != 0)
+  if (!accept_listpack(in, &bytes, &scratch) || ListpackView(bytes.data).size() % 3 != 0)
     return in.refuse("Hash listpack integrity check failed.");
+  const ListpackView lp(bytes.data);
   *c = hash_make(limits, lp.size() / 3, 0);
   char field_digits[kInt64Chars + 1], value_digits[kInt64Chars + 1];
   for (Listpack::Pos at = lp.first(); at != Listpack::kNone; at = lp.next(at)) {
@@ -302,7 +303,7 @@ void rdb_save_field(RdbWriter& out, const Slice& field, const HashValue& value, 
 void aof_write_dated_field(AofCommands& out, Slice key, Slice field, const HashValue& value) {
   char digits[kInt64Chars + 1];
   const Slice text = value.str(digits);
-  if (equals_nocase(key, "fields")) {  // HSETEX would mistake the key for its FIELDS keyword
+  if (is_keyword_like(key)) {
     out.command({"HMSET", key, field, text});
     return out.command({"HPEXPIREAT", key, std::to_string(value.deadline), "FIELDS", "1", field});
   }

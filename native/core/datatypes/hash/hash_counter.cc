@@ -26,7 +26,7 @@ void propagate_sum(const Call& call, const HashWriter& hash, Slice digits, int64
   if (deadline == kNoExpiry) return call.propagation().rewrite({"HSET", key, call.arg(2), digits});
   char text[kInt64Chars];
   const Slice time(text, format_i64(text, deadline));
-  if (equals_nocase(key, "fields")) {  // HSETEX would mistake the key for its FIELDS keyword
+  if (is_keyword_like(key)) {
     call.propagation().rewrite({"HSET", key, call.arg(2), digits});
     return call.propagation().also({"HPEXPIREAT", key, time, "FIELDS", "1", call.arg(2)});
   }

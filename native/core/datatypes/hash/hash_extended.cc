@@ -1,6 +1,7 @@
 // HSETEX, HGETEX and HGETDEL.
 #include "base/math/numbers.h"
 #include "commands/expire_args.h"
+#include "commands/module_dialect.h"
 #include "datatypes/hash/descriptor.h"
 #include "datatypes/hash/hash_deadline.h"
 
@@ -36,13 +37,10 @@ class SetWithDeadline {
 
  private:
   bool parse() {
-    // Valkey mistakes a key named "fields" for the FIELDS keyword, and so do we for clients. But replayed
-    // commands can have such a key, so for them the search starts after the key. The exception is a number
-    // right after the key, which shows that the originating server took the key for the keyword.
+    // A number right after the key shows that the originating server took a key "fields" for the keyword.
     int64_t count;
-    const bool after_key =
-        call_.is_replay() && !parse_i64(call_.arg(2), &count) && find_field_list(call_, 2, &list_);
-    if (!after_key && !find_field_list(call_, 0, &list_)) {
+    const bool is_key_also_keyword = is_replayed(call_) && parse_i64(call_.arg(2), &count);
+    if (!find_field_list(call_, is_key_also_keyword ? 1 : 2, &list_)) {
       call_.reply().error(kFieldCountMismatch);
       return false;
     }
@@ -87,7 +85,7 @@ class SetWithDeadline {
       // With KEEPTTL, the removal of the expired fields that were overwritten is propagated first, or a
       // replica would keep their old deadlines.
       if (keep && !revived.empty()) propagate_expiry(hash, revived);
-      propagate_set();
+      is_keyword_like(hash.name()) ? propagate_without_hsetex(hash) : propagate_set();
     }
     hash.changed_without_event(fields);
     add_event(hash, "hset");
@@ -141,6 +139,19 @@ class SetWithDeadline {
     call_.propagation().rewrite(argv);
   }
 
+  void propagate_without_hsetex(HashWriter& hash) {
+    note_field_deadline(call_, deadline_);
+    std::vector<Slice> argv{"HSET", hash.name()};
+    argv.insert(argv.end(), call_.argv.begin() + list_.first, call_.argv.end());
+    call_.propagation().rewrite(argv);
+    for (int i = list_.first; i < call_.argc(); i += 2) {
+      HashValue value;
+      if (!hash.get_field(call_.arg(i), &value) || value.deadline == kNoExpiry) continue;
+      call_.propagation().also(
+          {"HPEXPIREAT", hash.name(), DeadlineDigits(value.deadline).slice(), "FIELDS", "1", call_.arg(i)});
+    }
+  }
+
   const Call& call_;
   FieldList list_;
   SetOptions options_;
@@ -181,7 +192,7 @@ class GetWithDeadline {
   enum class Action : uint8_t { kNone, kDate, kRemove, kPersist };
 
   bool parse() {
-    if (!find_field_list(call_, 0, &list_)) {
+    if (!find_field_list(call_, 2, &list_)) {
       call_.reply().error(kFieldCountMismatch);
       return false;
     }

@@ -156,8 +156,10 @@ struct FieldList {
   int token = 0;  // index of the FIELDS argument
   int first = 0;  // index of the first field
 };
-// Finds the word FIELDS from argument `from` on. Returns false if it is missing or is the last argument. It
-// can match a key named "fields", which then leads to an error.
+// Whether Valkey before 9.1.3 and Kvasir 0.9 take this key of HSETEX for the keyword. Such a key is logged
+// with HSET and HPEXPIREAT.
+inline bool is_keyword_like(Slice key) { return equals_nocase(key, "fields"); }
+// Finds the word FIELDS from argument `from` on. Returns false if it is missing or is the last argument.
 bool find_field_list(const Call& call, int from, FieldList* list);
 // Parses the list at argument 2. Returns false after replying with an error: a syntax error if FIELDS is
 // missing, or `mismatch` if numfields does not match the number of fields.

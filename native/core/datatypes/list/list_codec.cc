@@ -81,7 +81,7 @@ bool load_nodes(RdbInput& in, RdbType type, Quicklist* list) {
     std::optional<Listpack> lp;
     if (type == RdbType::kListQuicklist) {
       lp = listpack_of_ziplist(bytes);
-    } else if (Listpack::valid(bytes)) {
+    } else if (accept_listpack(in, &bytes, &scratch)) {
       lp = Listpack::copy_of(bytes);
     }
     if (!lp) {
@@ -138,7 +138,9 @@ uint64_t scan_elements(CollectionView c, const ElementSizeVisitor& visit) {
 
 void rdb_save_node(RdbWriter& out, const ListNodeView& node) {
   out.length(node.plain ? kPlain : kPacked);
-  if (node.buffer != nullptr) {
+  if (!node.plain) {
+    out.listpack(node.bytes, node.size);
+  } else if (node.buffer != nullptr) {
     out.string(node.buffer);
   } else {
     node.bytes.size < node.size ? out.packed_string(node.bytes, node.size) : out.string(node.bytes);

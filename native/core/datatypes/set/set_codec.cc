@@ -17,7 +17,7 @@ RdbType type(CollectionView c) {
 
 void save(RdbWriter& out, CollectionView c) {
   if (c.encoding == Encoding::kIntset) return out.string(IntsetView(c.data).image());
-  if (c.encoding == Encoding::kListpack) return out.string(ListpackView(c.data).image());
+  if (c.encoding == Encoding::kListpack) return out.listpack(ListpackView(c.data).image());
   out.length(set_size(c));
   set_for_each(c, [&](const SetItem& item) {
     out.string(item.text);
@@ -106,6 +106,7 @@ RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits& limits, Collect
   Slice image;
   if (!in.string(&image, &scratch)) return RdbLoaded::kCorrupt;
   const bool intset = type == RdbType::kSetIntset;
+  if (!intset) in.normalize_listpack(&image, &scratch);
   const RdbLoaded loaded = intset ? load_intset(image, limits, c) : load_listpack(image, limits, c);
   if (loaded == RdbLoaded::kCorrupt) {
     in.refuse(intset ? "Intset integrity check failed." : "Set listpack integrity check failed.");

@@ -32,7 +32,7 @@ struct TrimArguments {
   ReferencePolicy policy = ReferencePolicy::kUnspecified;
   int threshold_arg = 0;
   int64_t limit = 0;
-  bool limited = false;
+  std::vector<int> limit_args;  // where LIMIT stands, which may be repeated
 };
 
 // Parses MAXLEN|MINID [=|~] threshold at *arg, and leaves *arg on the threshold.
@@ -71,12 +71,12 @@ bool parse_trim_option(const Call& call, int* arg, TrimArguments* a, bool* taken
   if (parse_reference_policy(word, &a->policy)) return true;
   *taken = more && equals_nocase(word, "limit");
   if (!*taken) return true;
+  a->limit_args.push_back(*arg);
   if (!parse_number(call, ++*arg, &a->limit)) return false;
   if (a->limit < 0) {
     call.reply().error("ERR The LIMIT argument must be >= 0.");
     return false;
   }
-  a->limited = true;
   return true;
 }
 
@@ -91,9 +91,9 @@ bool settle_limit(const Call& call, bool must_trim, TrimArguments* a) {
   } else if (call.is_replay()) {
     // A replicated command specifies the exact trim, so no limit applies.
     a->rule.limit = 0;
-  } else if (a->limited && !a->rule.whole_nodes) {
+  } else if (!a->limit_args.empty() && !a->rule.whole_nodes) {
     error = "ERR syntax error, LIMIT cannot be used without the special ~ option";
-  } else if (a->limited) {
+  } else if (!a->limit_args.empty()) {
     a->rule.limit = static_cast<uint64_t>(a->limit);
   } else {
     a->rule.limit = a->rule.whole_nodes ? default_limit(call) : 0;
@@ -103,7 +103,7 @@ bool settle_limit(const Call& call, bool must_trim, TrimArguments* a) {
   return false;
 }
 
-// Rewrites a "~" threshold in *argv to the exact result, for propagation.
+// Rewrites a "~" threshold in *argv to the exact result, for propagation. An exact trim has no LIMIT.
 void rewrite_threshold(std::vector<Slice>* argv, const TrimArguments& a, const Stream& s, std::string* text) {
   char tmp[StreamId::kChars];
   const size_t n =
@@ -111,6 +111,15 @@ void rewrite_threshold(std::vector<Slice>* argv, const TrimArguments& a, const S
   text->assign(tmp, n);
   (*argv)[static_cast<size_t>(a.threshold_arg) - 1] = "=";
   (*argv)[static_cast<size_t>(a.threshold_arg)] = *text;
+  if (a.limit_args.empty()) return;
+  std::vector<Slice> kept;
+  auto from = argv->begin();
+  for (const int limit : a.limit_args) {
+    kept.insert(kept.end(), from, argv->begin() + limit);
+    from = argv->begin() + limit + 2;
+  }
+  kept.insert(kept.end(), from, argv->end());
+  *argv = std::move(kept);
 }
 
 // ------------------------------------------------------------------ XADD
@@ -197,8 +206,8 @@ void propagate_add(const Call& call, const AddArguments& a, const Stream& s, Sli
   if (a.id_given && a.seq_given && !trimmed_about) return;
   std::vector<Slice> argv(call.argv.begin(), call.argv.end());
   std::string threshold;
-  if (trimmed_about) rewrite_threshold(&argv, a.trim, s, &threshold);
   argv[static_cast<size_t>(a.id_arg)] = id;
+  if (trimmed_about) rewrite_threshold(&argv, a.trim, s, &threshold);
   call.propagation().rewrite(std::span<const Slice>(argv));
 }
 
@@ -320,7 +329,7 @@ void xsetid_command(Call& call) {
   edited->last_id = id;
   if (added != -1) edited->entries_added = static_cast<uint64_t>(added);
   if (!max_deleted.is_zero()) edited->max_deleted_id = max_deleted;
-  key.changed_metadata();
+  key.changed_without_event();
   key.add_event(kNotifyStream, "xsetid");
   reply.ok();
 }

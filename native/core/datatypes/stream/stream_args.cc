@@ -183,7 +183,7 @@ Consumer* seen_consumer(const Call& call, KeyWriter& key, StreamGroup* g, Slice 
   Consumer* c = g->consumer(name);
   if (c == nullptr) {
     c = g->add_consumer(name);
-    key.changed_metadata();
+    key.changed_without_event();
     if (call.propagating() && !claim_follows) {
       call.propagation().also({"XGROUP", "CREATECONSUMER", key.name(), g->name(), name});
     }

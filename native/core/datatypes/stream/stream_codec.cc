@@ -96,6 +96,7 @@ bool load_nodes(RdbInput& in, Stream* s, uint64_t* live) {
     const StreamId id = StreamId::decode(bytes.data);
     uint64_t entries;
     if (!in.string(&bytes, &scratch)) return in.miss("Stream listpacks loading failed.");
+    in.normalize_listpack(&bytes, &scratch);
     if (!StreamNode::valid(bytes, &entries)) return in.refuse("Stream listpack integrity check failed.");
     Listpack lp = Listpack::copy_of(bytes);
     if (!s->load_node(id, lp)) {
@@ -302,7 +303,7 @@ void rdb_save_node(RdbWriter& out, const StreamId& id, const ListpackView& entri
   char raw[StreamId::kBytes];
   id.encode(raw);
   out.string({raw, sizeof raw});
-  out.string(entries.image());
+  out.listpack(entries.image());
 }
 
 void rdb_save_numbers(RdbWriter& out, const Stream& s) {

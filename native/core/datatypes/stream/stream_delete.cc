@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "commands/integer_args.h"
+#include "commands/module_dialect.h"
 #include "commands/propagation_batch.h"
 #include "datatypes/stream/descriptor.h"
 
@@ -12,9 +13,11 @@ namespace kvasir {
 namespace {
 
 // The highest ID that every group has read.
-StreamId read_by_all_groups(const Stream& s) {
+StreamId read_by_all_groups(const Stream& s, const StreamGroup* except = nullptr) {
   StreamId id = StreamId::greatest();
-  for (auto g = s.first_group(); g; g.next()) id = std::min(id, g.key()->last_id);
+  for (auto g = s.first_group(); g; g.next()) {
+    if (g.key() != except) id = std::min(id, g.key()->last_id);
+  }
   return id;
 }
 
@@ -40,7 +43,7 @@ void acknowledge_in_all_groups(const Call& call, KeyWriter& key, std::span<const
     for (const StreamId& id : ids) {
       if (g->acknowledge(id)) acknowledged.push_back(id);
     }
-    key.changed_metadata(acknowledged.size());
+    key.changed_without_event(acknowledged.size());
     propagate_ids(call, {"XACK", call.arg(1), g->name()}, acknowledged);
   }
 }
@@ -117,7 +120,7 @@ bool parse_delete(const Call& call, int from, DeleteArguments* a) {
       return false;
     a->first_id = i + 1;
     if (a->ids > call.argc() - a->first_id) {
-      call.reply().error("ERR The `numids` parameter must match the number of arguments");
+      call.syntax_error();
       return false;
     }
     i += static_cast<int>(a->ids);
@@ -137,12 +140,15 @@ void delete_entries(const Call& call, KeyWriter& key, bool in_group, const Delet
   Stream* s = edit_stream(key);
   StreamGroup* group = in_group ? s->group(call.arg(2)) : nullptr;
   const bool only_acked = a.policy == ReferencePolicy::kAcked;
-  const StreamId last_removable = only_acked ? read_by_all_groups(*s) : StreamId::greatest();
+  // Only Redis replicates XACKDEL itself, and it also keeps what the acknowledging group has yet to read.
+  const StreamId last_removable =
+      only_acked ? read_by_all_groups(*s, is_replayed(call) ? nullptr : group) : StreamId::greatest();
   std::vector<StreamId> selected, deleted;
   const auto delete_one = [&](const StreamId& id) {
     if (group != nullptr && !group->acknowledge(id)) return kEntryNotFound;
     selected.push_back(id);
-    if (id > last_removable || (only_acked && pending_in_any_group(*s, id))) return kEntryStillReferenced;
+    if ((id > last_removable && s->contains(id)) || (only_acked && pending_in_any_group(*s, id)))
+      return kEntryStillReferenced;
     if (!s->erase(id)) return group != nullptr ? kEntryDeleted : kEntryNotFound;
     deleted.push_back(id);
     return kEntryDeleted;
@@ -151,7 +157,7 @@ void delete_entries(const Call& call, KeyWriter& key, bool in_group, const Delet
   for (const StreamId& id : ids) call.reply().integer(delete_one(id));
 
   if (group != nullptr) {
-    key.changed_metadata(selected.size());
+    key.changed_without_event(selected.size());
     propagate_ids(call, {"XACK", key.name(), group->name()}, selected);
   }
   if (a.policy == ReferencePolicy::kDelete) acknowledge_in_all_groups(call, key, selected);

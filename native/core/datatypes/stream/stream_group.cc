@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "commands/integer_args.h"
+#include "commands/module_dialect.h"
 #include "datatypes/stream/descriptor.h"
 #include "datatypes/stream/stream_args.h"
 
@@ -63,7 +64,7 @@ bool find_stream_and_group(const Call& call, const KeyWriter& key, bool needs_gr
 }
 
 void declare_group_change(KeyWriter& key, const char* event) {
-  key.changed_metadata();
+  key.changed_without_event();
   key.add_event(kNotifyStream, event);
 }
 
@@ -160,7 +161,7 @@ void xack_command(Call& call) {
   StreamGroup* g = edit_group(key, call.arg(2));
   int64_t acknowledged = 0;
   for (const StreamId& id : ids) acknowledged += g->acknowledge(id) ? 1 : 0;
-  key.changed_metadata(static_cast<uint64_t>(acknowledged));
+  key.changed_without_event(static_cast<uint64_t>(acknowledged));
   call.reply().integer(acknowledged);
 }
 
@@ -348,7 +349,9 @@ Claimed claim(const Call& call, KeyWriter& key, StreamGroup* g, Consumer* c, con
               Slice id_text, const ClaimArguments& a) {
   const Stream& s = Stream::of(key.view());
   const PendingEntries::Place place = g->pending().find(id);
-  if (!s.contains(id)) {
+  // Valkey's AOF and slot migration describe the pending entry of a deleted message in this way.
+  const bool restores = !place && a.force && a.just_id && is_replayed(call);
+  if (!restores && !s.contains(id)) {
     if (!place) return Claimed::kNo;
     propagate_drop(call, key.name(), *g, id_text, place.value());
     g->acknowledge(id);
@@ -409,7 +412,7 @@ void xclaim_command(Call& call) {
     propagate_group_id(call, key.name(), *g);
     changes = 1;
   }
-  key.changed_metadata(changes);
+  key.changed_without_event(changes);
   call.reply().end_array(head, claimed);
 }
 
@@ -497,7 +500,7 @@ void xautoclaim_command(Call& call) {
   Consumer* c = seen_consumer(call, key, g, call.arg(3));
   Autoclaimed done;
   autoclaim(call, key, g, c, a, &done);
-  key.changed_metadata(done.claimed.size() + done.deleted.size());
+  key.changed_without_event(done.claimed.size() + done.deleted.size());
   reply.array(3);
   reply_id(call, done.next);
   reply.array(static_cast<int64_t>(done.claimed.size()));

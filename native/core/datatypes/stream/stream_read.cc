@@ -241,6 +241,7 @@ void reply_history(const Call& call, KeyWriter& key, const Stream& s, StreamGrou
     entry.count_delivery();
     propagate_claim(call, key.name(), g, StreamIdText(p.key()).slice(), entry);
   }
+  key.changed_without_event(n > 0 ? 1 : 0);
   call.reply().end_array(head, static_cast<int64_t>(n));
 }
 
@@ -318,7 +319,7 @@ int serve(const Call& call, const ReadArguments& a, Sources* sources, Output::Ma
     const bool has_entries = has_entries_to_deliver(&from) || !idle.empty();
     const bool claims = has_entries && from.undelivered && !a.acknowledged;
     Consumer* c = seen_consumer(call, key, &g, call.arg(a.group_arg + 1), claims);
-    key.changed_metadata(has_entries ? 1 : 0);
+    key.changed_without_event(has_entries && from.undelivered ? 1 : 0);
     if (!has_entries) continue;
     begin_stream(i);
     if (from.undelivered) {

@@ -74,7 +74,7 @@ void xnack_command(Call& call) {
     }
     released++;
   }
-  key.changed_metadata(released);
+  key.changed_without_event(released);
   if (released > 0 && g->has_delivery_order()) key.wake_blocked();
   call.reply().integer(static_cast<int64_t>(released));
 }

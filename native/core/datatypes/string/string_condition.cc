@@ -47,8 +47,7 @@ void delex_command(Call& call) {
   if (e == nullptr) return reply.integer(0);
   bool holds = true;
   if (conditional) {
-    if (e->type() != Type::kString)
-      return reply.error("ERR Key should be of string type if conditions are specified");
+    if (e->type() != Type::kString) return call.wrong_type();
     const SetOptions options{.flags = find_set_option(call.arg(2)), .compare_arg = 3};
     if (!options.has(kOptAnyComparison))
       return reply.error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");

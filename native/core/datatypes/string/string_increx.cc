@@ -75,9 +75,9 @@ bool parse_increx(const Call& call, IncrexArguments* a) {
       a->keep_existing_deadline = true;
     } else if (!a->saturate && equals_nocase(word, "saturate")) {
       a->saturate = true;
-    } else if (!a->only_existing && equals_nocase(word, "nx")) {
+    } else if (!a->only_new && !a->only_existing && equals_nocase(word, "nx")) {
       a->only_new = true;
-    } else if (!a->only_new && equals_nocase(word, "xx")) {
+    } else if (!a->only_new && !a->only_existing && equals_nocase(word, "xx")) {
       a->only_existing = true;
     } else {
       call.syntax_error();

@@ -51,6 +51,18 @@ class ScoredArguments {
   std::vector<ScoredArgument> many_;
 };
 
+// `first`: the argument with the first score.
+[[gnu::noinline]] void propagate_decimal_scores(const Call& call, int first,
+                                                std::span<const ScoredArgument> members) {
+  std::vector<Slice> argv(call.argv.begin(), call.argv.begin() + first);
+  std::vector<std::array<char, kDoubleChars>> digits(members.size());
+  for (size_t i = 0; i < members.size(); i++) {
+    argv.emplace_back(digits[i].data(), format_double(digits[i].data(), members[i].score));
+    argv.push_back(members[i].member);
+  }
+  call.propagation().rewrite(argv);
+}
+
 void zadd_generic(const Call& call, ZaddOptions options) {
   int first = 2;
   while (first < call.argc() && zadd_option(call.arg(first), &options)) first++;
@@ -69,13 +81,18 @@ void zadd_generic(const Call& call, ZaddOptions options) {
     return call.reply().error("ERR INCR option supports a single increment-element pair");
   }
   ScoredArguments members(static_cast<size_t>(rest / 2));
+  bool is_portable = true;
   for (int i = 0; i < rest / 2; i++) {
     ScoredArgument& m = members.data()[i];
-    if (!parse_float(call, first + 2 * i, &m.score)) return;
+    if (!parse_double(call.arg(first + 2 * i), &m.score)) [[unlikely]] {
+      if (!parse_float(call, first + 2 * i, &m.score)) return;
+      is_portable = false;
+    }
     m.member = call.arg(first + 2 * i + 1);
     m.hash = call.known_hash(first + 2 * i + 1);
   }
-  add_members(call, options, members.all());
+  if (add_members(call, options, members.all()) && !is_portable && call.propagating())
+    propagate_decimal_scores(call, first, members.all());
 }
 
 void zadd_command(Call& call) { zadd_generic(call, {}); }
@@ -178,9 +195,12 @@ void remove_range(Call& call, bool (*parse)(const Call&, int, int, Range*), cons
   KeyWriter key = write_key(call, 1);
   if (!check_type(call, key, Type::kZset)) return;
   if (!key.exists()) return call.reply().integer(0);
-  const RankInterval ranks = zset_interval(key.view(), range);
-  const bool by_rank = std::is_same_v<Range, LexRange> && call.propagating() && ranks.size() > 0 &&
-                       !scores_are_equal(key.view());
+  const RankInterval ranks = ranks_in(key.view(), range);
+  // Ranks are propagated if another server could refuse the range, or find other members in it.
+  const bool by_rank =
+      call.propagating() && ranks.size() > 0 &&
+      (std::is_same_v<Range, LexRange> ? !scores_are_equal(key.view())
+                                       : !is_portable_bound(call.arg(2)) || !is_portable_bound(call.arg(3)));
   if (remove_interval(call, key, ranks, event) && by_rank) {
     call.propagation().rewrite(
         {"ZREMRANGEBYRANK", key.name(), std::to_string(ranks.first), std::to_string(ranks.end - 1)});
@@ -250,7 +270,7 @@ void count_range(Call& call, bool (*parse)(const Call&, int, int, Range*)) {
   if (!parse(call, 2, 3, &range)) return;
   const FoundZset found = read_zset(call, 1);
   if (found.wrong) return;
-  call.reply().integer(found ? static_cast<int64_t>(zset_interval(found.collection(), range).size()) : 0);
+  call.reply().integer(found ? static_cast<int64_t>(ranks_in(found.collection(), range).size()) : 0);
 }
 
 void zcount_command(Call& call) { count_range<ScoreRange>(call, parse_score_range); }

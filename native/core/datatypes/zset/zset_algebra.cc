@@ -3,6 +3,7 @@
 #include <cmath>
 
 #include "base/math/numbers.h"
+#include "commands/source_rules.h"
 #include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/zset_args.h"
 #include "types/set/set.h"
@@ -73,7 +74,7 @@ struct AlgebraCall {
   Op op;
   bool store, count_only;
   Aggregate aggregate = Aggregate::kSum;
-  bool names_count = false;  // AGGREGATE COUNT was given, even if a later one overrides it
+  bool is_portable = true;  // every version of Valkey accepts the command, and gets the same result
   bool scores = false;
   int64_t limit = 0;
 };
@@ -88,6 +89,7 @@ bool parse_algebra_options(const Call& call, int at, AlgebraCall* a, std::vector
     if (combines && remaining >= n + 1 && equals_nocase(word, "weights")) {
       at++;
       for (Source& s : *sources) {
+        a->is_portable &= is_portable_float(call.arg(at));
         if (!parse_float(call, at++, &s.weight, "ERR weight value is not a float")) return false;
       }
     } else if (combines && remaining >= 2 && equals_nocase(word, "aggregate")) {
@@ -100,7 +102,7 @@ bool parse_algebra_options(const Call& call, int at, AlgebraCall* a, std::vector
         a->aggregate = Aggregate::kMax;
       } else if (equals_nocase(how, "count")) {
         a->aggregate = Aggregate::kCount;
-        a->names_count = true;
+        a->is_portable = false;
       } else {
         call.syntax_error();
         return false;
@@ -123,14 +125,20 @@ bool parse_algebra_options(const Call& call, int at, AlgebraCall* a, std::vector
 // Calls visit(member, score) for each member of the intersection until it returns false. The smallest source
 // must be first.
 template <class F>
-void intersect_sorted(const std::vector<Source>& sources, Aggregate how, F&& visit) {
+void intersect_sorted(const Call& call, const std::vector<Source>& sources, AlgebraCall* a, F&& visit) {
+  const Aggregate how = a->aggregate;
   const Source& smallest = sources[0];
   smallest.for_each([&](const Slice& member, double own) {
     double score = weighted(input_score(own, how), smallest.weight);
     for (size_t j = 1; j < sources.size(); j++) {
       double other = own;
       if (!sources[j].same_as(smallest) && !sources[j].score_of(member, &other)) return true;
-      score = combine(score, input_score(other, how) * sources[j].weight, how);
+      double term = input_score(other, how) * sources[j].weight;
+      if (std::isnan(term)) [[unlikely]] {
+        a->is_portable = false;
+        if (!replays_unfixed_source(call)) term = 0;
+      }
+      score = combine(score, term, how);
     }
     return static_cast<bool>(visit(member, score));
   });
@@ -216,7 +224,7 @@ void algebra_generic(const Call& call, int at, AlgebraCall a) {
   }
   if (a.count_only) {
     int64_t n = 0;
-    intersect_sorted(sources, a.aggregate,
+    intersect_sorted(call, sources, &a,
                      [&](const Slice& /*member*/, double /*score*/) { return ++n != a.limit; });
     return reply.integer(n);
   }
@@ -227,7 +235,7 @@ void algebra_generic(const Call& call, int at, AlgebraCall a) {
   } else if (a.op == Op::kDiff) {
     subtract_sorted(&sources, &result);
   } else {
-    intersect_sorted(sources, a.aggregate, [&](const Slice& member, double score) {
+    intersect_sorted(call, sources, &a, [&](const Slice& member, double score) {
       add(&result, member, score);
       return true;
     });
@@ -236,8 +244,7 @@ void algebra_generic(const Call& call, int at, AlgebraCall a) {
   Collection members = result.finish();
   if (a.store) {
     zset_settle(&members, call.core.settings.encodings);
-    // Valkey 9.1 lacks AGGREGATE COUNT, so the result is propagated instead of the command.
-    if (a.names_count && call.propagating()) propagate_zset(call, 1, members);
+    if (!a.is_portable && call.propagating()) propagate_zset(call, 1, members);
     store_zset(call, 1, members, store_event(a.op), 1);
     return reply.integer(static_cast<int64_t>(n));
   }

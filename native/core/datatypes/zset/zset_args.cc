@@ -1,30 +1,17 @@
 #include "datatypes/zset/zset_args.h"
 
 #include <algorithm>
-#include <cmath>
-#include <cstdlib>
 #include <string>
 
 #include "base/math/numbers.h"
+#include "commands/module_dialect.h"
 #include "commands/propagation_batch.h"
 
 namespace kvasir {
 
-namespace {
-
-// Redis accepts and propagates every number that strtod accepts, such as hexadecimal numbers.
-bool parse_replicated_float(const Call& call, Slice s, double* out) {
-  if (!call.is_replay() || s.empty()) return false;
-  const std::string text = s.str();
-  char* end = nullptr;
-  *out = strtod(text.c_str(), &end);
-  return end == text.c_str() + text.size() && !std::isnan(*out);
-}
-
-}  // namespace
-
 bool parse_float(const Call& call, int arg, double* out, const char* error) {
-  if (parse_double(call.arg(arg), out) || parse_replicated_float(call, call.arg(arg), out)) return true;
+  const Slice text = call.arg(arg);
+  if (parse_double(text, out) || parse_unportable_float(call, text, out)) return true;
   call.reply().error(error);
   return false;
 }
@@ -48,24 +35,16 @@ bool parse_integer_from(const Call& call, int arg, int64_t least, int64_t* out, 
 
 namespace {
 
-// Unlike a score, a bound may be empty (meaning 0), may overflow or underflow, and ends at a NUL.
-bool parse_score_bound(const Call& call, Slice s, double* out, bool* open) {
-  if (!s.empty() && s[0] == '(') {
-    *open = true;
-    s = {s.data + 1, s.size - 1};
-  }
-  s.size = static_cast<size_t>(std::find(s.begin(), s.end(), '\0') - s.begin());
-  if (s.empty()) {
-    *out = 0;
-    return true;
-  }
-  if (parse_double(s, out) || parse_replicated_float(call, s, out)) return true;
-  if (!std::all_of(s.begin(), s.end(), [](char c) { return strchr("0123456789+-.eE", c) != nullptr; }))
-    return false;
-  const std::string text = s.str();
-  char* end = nullptr;
-  *out = strtod(text.c_str(), &end);
-  return *end == '\0';
+Slice without_parenthesis(Slice bound) { return bound.view().substr(bound.view().starts_with('(') ? 1 : 0); }
+
+// Unlike a score, a bound may begin with spaces, may overflow or underflow, and ends at a NUL. Before
+// Valkey 9.2 it could be empty, meaning 0.
+bool parse_score_bound(const Call& call, Slice bound, double* out, bool* open) {
+  const Slice number = without_parenthesis(bound);
+  *open = number.size < bound.size;
+  if (parse_double(number, out)) return true;
+  if (number.empty() && !is_replayed(call)) return false;
+  return parse_as_strtod(number.view().substr(0, number.view().find('\0')), out);
 }
 
 bool parse_lex_bound(const Slice& s, LexBound* out) {
@@ -95,6 +74,8 @@ bool parse_score_range(const Call& call, int min, int max, ScoreRange* out) {
   return false;
 }
 
+bool is_portable_bound(Slice bound) { return is_portable_float(without_parenthesis(bound)); }
+
 bool parse_lex_range(const Call& call, int min, int max, LexRange* out) {
   if (parse_lex_bound(call.arg(min), &out->min) && parse_lex_bound(call.arg(max), &out->max)) return true;
   call.reply().error("ERR min or max not valid string range item");
@@ -111,6 +92,28 @@ RankInterval rank_interval(int64_t start, int64_t end, size_t size) {
 
 bool scores_are_equal(CollectionView c) {
   return ZsetCursor(c, 0).score() == ZsetCursor(c, zset_size(c) - 1).score();
+}
+
+RankInterval walk_lex_range(CollectionView c, const LexRange& range, const LexWalk& walk) {
+  const size_t size = zset_size(c);
+  char tmp[kInt64Chars + 1];
+  const auto is_low = [&](const ZsetCursor& at) { return range.below(at.member(tmp)); };
+  const auto is_high = [&](const ZsetCursor& at) { return !range.not_above(at.member(tmp)); };
+  if (is_low(ZsetCursor(c, size - 1)) || is_high(ZsetCursor(c, 0))) return {0, 0};
+
+  ZsetCursor at(c, walk.reverse ? size - 1 : 0);
+  size_t steps = 0;
+  const auto step = [&] {
+    walk.reverse ? at.prev() : at.next();
+    steps++;
+  };
+  const auto is_past = [&] { return steps == size || (walk.reverse ? is_low(at) : is_high(at)); };
+  while (walk.reverse ? is_high(at) : is_low(at)) step();
+  if (is_past() || walk.skip >= size - steps) return {0, 0};
+  for (size_t i = 0; i < walk.skip; i++) step();
+  const size_t first = steps;
+  while (steps - first < walk.limit && !is_past()) step();
+  return walk.reverse ? RankInterval{size - steps, size - first} : RankInterval{first, steps};
 }
 
 void propagate_zset(const Call& call, int key_arg, CollectionView c) {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 
+#include "commands/float_args.h"
 #include "commands/found_value.h"
 #include "resp/reply_batch.h"
 #include "types/zset/zset.h"
@@ -17,6 +18,8 @@ bool parse_integer(const Call& call, int arg, int64_t* out, const char* error = 
 // An integer that is at least `least`.
 bool parse_integer_from(const Call& call, int arg, int64_t least, int64_t* out, const char* error);
 bool parse_score_range(const Call& call, int min, int max, ScoreRange* out);
+// As is_portable_float(), for a bound of a score range.
+bool is_portable_bound(Slice bound);
 bool parse_lex_range(const Call& call, int min, int max, LexRange* out);
 
 // Converts inclusive ranks, negative from the end, to an interval, which may be empty.
@@ -33,8 +36,19 @@ void store_zset(const Call& call, int key_arg, Collection c, const char* event, 
 // Propagates the members instead of the command. Call before store_zset().
 void propagate_zset(const Call& call, int key_arg, CollectionView c);
 // Whether all members have the same score. Otherwise the result of a lexicographic range depends on the
-// memory layout.
+// version and the encoding.
 bool scores_are_equal(CollectionView c);
+struct LexWalk {
+  bool reverse = false;
+  size_t skip = 0, limit = SIZE_MAX;
+};
+// A lexicographic range over unequal scores, as Valkey 9.2 finds it: from the first member that reaches the
+// near bound, until the first that passes the far one. Takes linear time.
+RankInterval walk_lex_range(CollectionView c, const LexRange& range, const LexWalk& walk = {});
+inline RankInterval ranks_in(CollectionView c, const ScoreRange& range) { return zset_interval(c, range); }
+inline RankInterval ranks_in(CollectionView c, const LexRange& range) {
+  return scores_are_equal(c) ? zset_interval(c, range) : walk_lex_range(c, range);
+}
 // Removes the members of these ranks, if any, and reports the change with `event`.
 void remove_ranks(KeyWriter& key, RankInterval ranks, const char* event);
 

@@ -25,7 +25,7 @@ RdbType type(CollectionView c) {
 }
 
 void save(RdbWriter& out, CollectionView c) {
-  if (c.encoding == Encoding::kListpack) return out.string(ListpackView(c.data).image());
+  if (c.encoding == Encoding::kListpack) return out.listpack(ListpackView(c.data).image());
   // From the highest member down, which is the fastest order to insert into a skiplist.
   const size_t size = zset_size(c);
   out.length(size);
@@ -105,7 +105,7 @@ std::optional<Listpack> load_pack(RdbInput& in, RdbType type) {
   std::optional<Listpack> lp;
   if (type == RdbType::kZsetZiplist) {
     lp = listpack_of_ziplist(bytes);
-  } else if (Listpack::valid(bytes)) {
+  } else if (accept_listpack(in, &bytes, &scratch)) {
     lp = Listpack::copy_of(bytes);
   }
   if (lp && !(distinct(*lp, 2) && zset_has_scores(*lp))) {

@@ -3,6 +3,7 @@
 
 #include "base/math/numbers.h"
 #include "commands/slicing.h"
+#include "commands/source_rules.h"
 #include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/zset_args.h"
 #include "types/zset/zset_builder.h"
@@ -58,14 +59,14 @@ bool parse_range_options(const Call& call, int from, bool store, RangeOptions* o
   return true;
 }
 
-// Applies LIMIT to an interval, in the direction of the walk. As in Valkey, a negative offset gives an empty
-// result for a listpack, and counts from the end of the interval for a skiplist.
-RankInterval limited(RankInterval all, const RangeOptions& o, Encoding encoding) {
+// Applies LIMIT to an interval, in the direction of the walk. A negative offset gives an empty result, but
+// before Valkey 9.1.3 it counted from the end of the interval in a skiplist.
+RankInterval limited(const Call& call, RankInterval all, const RangeOptions& o, Encoding encoding) {
   const size_t size = all.size();
   uint64_t skip = static_cast<uint64_t>(o.offset);
   if (o.offset < 0) {
     const uint64_t back = 0 - skip;
-    if (encoding == Encoding::kListpack || back > size) return {0, 0};
+    if (encoding == Encoding::kListpack || back > size || !replays_unfixed_source(call)) return {0, 0};
     skip = size - back;
   }
   if (skip >= size) return {0, 0};
@@ -151,8 +152,11 @@ void range_generic(const Call& call, int key, bool store, By by, Direction direc
       const size_t size = zset_size(c);
       ranks = rank_interval(start, end, size);
       if (reverse && ranks.size() > 0) ranks = {size - ranks.end, size - ranks.first};
+    } else if (o.by == By::kLex && o.offset >= 0 && !scores_are_equal(c)) {
+      ranks = walk_lex_range(c, lex, {reverse, static_cast<size_t>(o.offset), static_cast<size_t>(o.limit)});
     } else {
-      ranks = limited(o.by == By::kScore ? zset_interval(c, scores) : zset_interval(c, lex), o, c.encoding);
+      ranks =
+          limited(call, o.by == By::kScore ? zset_interval(c, scores) : zset_interval(c, lex), o, c.encoding);
     }
   }
   if (!store) {
@@ -165,10 +169,10 @@ void range_generic(const Call& call, int key, bool store, By by, Direction direc
   const EncodingLimits& limits = call.core.settings.encodings;
   const Collection result =
       found ? copy_range(found.collection(), ranks, reverse, o.by, limits) : zset_make(limits, 0, 0);
-  // With a negative offset, or BYLEX over unequal scores, the result depends on the encoding. That may differ
-  // on a replica, so the result is propagated instead of the command.
-  if (call.propagating() && found &&
-      (o.offset < 0 || (o.by == By::kLex && !scores_are_equal(found.collection())))) {
+  // The result is propagated if it may depend on a replica's version or encoding.
+  if (call.propagating() &&
+      (o.offset < 0 || (o.by == By::kLex && found && !scores_are_equal(found.collection())) ||
+       (o.by == By::kScore && !(is_portable_bound(call.arg(min)) && is_portable_bound(call.arg(max)))))) {
     propagate_zset(call, 1, result);
   }
   store_zset(call, 1, result, "zrangestore", 1);

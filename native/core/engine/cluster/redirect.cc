@@ -116,8 +116,11 @@ int slot_of_command(const CommandTable& table, std::span<const Slice> argv) {
 
 int slot_of_request(const Client& c, const Pending& p) {
   const Command& cmd = *p.command;
-  if (cmd.has(Trait::kRunsTransaction))
-    return c.transaction == nullptr ? kNoSlot : slot_of(*c.transaction, slot_of(cmd, arguments(p.request)));
+  if (cmd.has(Trait::kRunsTransaction)) {
+    if (c.transaction == nullptr) return kNoSlot;
+    // The conditions of a refused transaction are not evaluated.
+    return slot_of(*c.transaction, c.transaction->refused ? kNoSlot : slot_of(cmd, arguments(p.request)));
+  }
   return p.hash != 0 && cmd.single_key() ? p.slot : slot_of(cmd, arguments(p.request));
 }
 

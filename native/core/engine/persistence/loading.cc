@@ -8,6 +8,7 @@
 
 #include "base/system/file_size.h"
 #include "commands/memory_room.h"
+#include "commands/source_rules.h"
 #include "engine/stats/load_samples.h"
 #include "engine/tier/tier.h"
 #include "keyspace/keyspace_loader.h"
@@ -79,6 +80,7 @@ void Loading::begin_progress(uint64_t bytes) {
 void Loading::announce(uint64_t bytes) {
   announced_ = true;
   core_.dialects.of_file.reset();
+  core_.dialects.file_has_fixes = false;
   begin_progress(bytes);
 }
 
@@ -220,6 +222,7 @@ bool Loading::step(uint64_t until_us) {
   result_ = loader_->result();
   core_.dialects.of_file = progress_.by_redis ? ModuleDialect::kRedis : ModuleDialect::kValkey;
   core_.dialects.marks_every_write |= progress_.by_redis;
+  core_.dialects.file_has_fixes = has_recent_fixes(progress_.valkey_version.c_str());
   replication_ = loader_->replication();
   slots_ = loader_->slots();
   if (aside_ != nullptr) {

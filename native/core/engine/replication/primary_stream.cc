@@ -4,6 +4,7 @@
 
 #include "base/math/numbers.h"
 #include "commands/json_marks.h"
+#include "commands/source_rules.h"
 #include "engine/replication/committer.h"
 #include "engine/replication/propagator.h"
 #include "engine/replication/receiver_state.h"
@@ -17,6 +18,12 @@ namespace kvasir {
 namespace {
 // The buffer is freed after a transaction larger than this.
 constexpr size_t kKeptTransactionBytes = 64 * 1024;
+
+// Empty if the name stays as it is.
+std::string name_to_log(const ModuleDialects& dialects, Slice name) {
+  if (dialects.primary_has_fixes && !json::can_be_marked(name)) return marked_as_fixed(name);
+  return json::forwarded_name(dialects, name);
+}
 }  // namespace
 
 PrimaryStream::PrimaryStream(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
@@ -25,7 +32,7 @@ void PrimaryStream::applied(const Client& primary, const Pending& p, int db_befo
   if (p.command != nullptr && p.command->replica_needs != 0) [[unlikely]]
     core_.replication.note_needs(p.command->replica_needs);
   std::span<const Slice> argv = p.args();
-  const std::string name = argv.empty() ? std::string() : json::forwarded_name(core_.dialects, argv[0]);
+  const std::string name = argv.empty() ? std::string() : name_to_log(core_.dialects, argv[0]);
   std::vector<Slice> marked;
   if (!name.empty()) {
     marked.assign(argv.begin(), argv.end());

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "persist/foreign/rdb_unsupported.h"
+#include "persist/rdb/rdb_pack.h"
 #include "types/listpack.h"
 
 namespace kvasir {
@@ -44,7 +45,7 @@ bool read_listpack_strings(RdbInput& in, Strings* out) {
   Slice image;
   std::string scratch;
   if (!in.string(&image, &scratch)) return false;
-  if (!Listpack::valid(image)) return in.refuse("Listpack integrity check failed.");
+  if (!accept_listpack(in, &image, &scratch)) return in.refuse("Listpack integrity check failed.");
   const ListpackView lp(image.data);
   char digits[kInt64Chars + 1];
   for (auto at = lp.first(); at != ListpackView::kNone; at = lp.next(at))
@@ -135,11 +136,13 @@ bool translate_expiring_set(RdbInput& in, RedisType type, RdbWriter& out) {
 }  // namespace
 
 bool is_redis_opcode(uint8_t code, int version) {
+  if (is_enterprise_opcode(code)) return version < kRdbVersion && !is_foreign_version(version);
   if (code == kRdbKeyMetadata) return is_redis_version(version);
   return (code == kRdbHashTemplate || code == kRdbKeyNoEvict) && is_recent_redis_version(version);
 }
 
 bool rdb_read_redis_record(RdbInput& in, uint8_t code) {
+  if (uint64_t ignored; is_enterprise_opcode(code)) return in.length(&ignored);
   if (code == kRdbKeyMetadata) return rdb_skip_key_metadata(in);
   if (code == kRdbHashTemplate) return read_hash_template(in);
   in.set_unsupported("a value that is protected from eviction",

@@ -12,6 +12,9 @@ namespace kvasir {
 // Opcodes. In Valkey's versions these numbers have other meanings.
 inline constexpr uint8_t kRdbKeyNoEvict = 241, kRdbHashTemplate = 242, kRdbKeyMetadata = 243;
 
+// Redis Enterprise has two more, each with one number: a hint for a key on flash, and a slot.
+constexpr bool is_enterprise_opcode(uint8_t code) { return code == 107 || code == 121; }
+
 [[nodiscard]] bool is_redis_opcode(uint8_t code, int version);
 // Reads the operands of an opcode for which is_redis_opcode() holds. A record that describes the next key may
 // set RdbInput::unsupported.

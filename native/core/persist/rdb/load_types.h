@@ -56,8 +56,9 @@ struct LoadProgress {
   uint64_t total_bytes = 0;  // 0: not known
   uint64_t used_memory = 0;  // of the server that wrote the file; 0: unknown
   uint64_t keys_loaded = 0, keys_expired = 0;
-  bool by_redis = false;  // Redis wrote the file
-  std::string refusal;    // reason for kUnsupported; contains the key name, so must not be logged
+  bool by_redis = false;       // Redis wrote the file
+  std::string valkey_version;  // of the server that wrote the file; empty: unknown
+  std::string refusal;         // reason for kUnsupported; contains the key name, so must not be logged
 };
 
 // Slots being imported from another cluster node. Ranges are inclusive.

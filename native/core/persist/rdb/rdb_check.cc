@@ -315,7 +315,10 @@ void RdbCheck::note(const Entry* e) {
     profiles[kModuleRow].add_opaque(key_.size(), expire_ms_, now_ms_);
   } else {
     const auto row = static_cast<size_t>(e->type());
-    profiles[row < profiles.size() ? row : kModuleRow].add(*e, now_ms_);
+    profiles[row < kPathHashRow             ? row
+             : e->type() == Type::kPathHash ? kPathHashRow
+                                            : kModuleRow]
+        .add(*e, now_ms_);
   }
 }
 

@@ -68,8 +68,9 @@ class RdbCheck final : private RdbSource::Pacer {
   [[nodiscard]] const Counts& counts() const { return counts_; }
   // Rows are indexed by Type. No Type is 5, so that row holds module values.
   static constexpr size_t kModuleRow = 5;
+  static constexpr size_t kPathHashRow = static_cast<size_t>(Type::kStream) + 1;
   // A row for each of Valkey's types. Any further type is counted in kModuleRow.
-  using Profiles = std::array<RdbProfile, static_cast<size_t>(Type::kStream) + 1>;
+  using Profiles = std::array<RdbProfile, kPathHashRow + 1>;
   // Indexed by database, with at least one element. Databases from kMaxDatabases on are omitted.
   [[nodiscard]] const std::deque<Profiles>& profiles() const { return profiles_; }
 

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/check.h"
 #include "base/math/numbers.h"
 #include "base/strings/lzf.h"
 
@@ -79,6 +80,19 @@ void RdbWriter::string(const StrBuf* b) {
   if (sink_ == nullptr || !StringPin::suits(b)) return string(b->slice());
   sink_->chunk->append_pinned({sink_->chunk->pin(b), 0, b->size(), false});
   next_chunk_if_full();
+}
+
+void RdbWriter::listpack(Slice stored, size_t size) {
+  if (back_length_ == BackLength::kLong || size <= kLeastAmbiguousLength)
+    return stored.size < size ? packed_string(stored, size) : string(stored);
+  std::string storage;
+  if (stored.size < size) {
+    storage.resize(size);
+    CHECK(lzf_decompress(stored, storage.data(), size) == size);
+    stored = storage;
+  }
+  respell_back_lengths(&stored, back_length_, &storage);
+  string(stored);
 }
 
 void RdbWriter::packed_header(size_t packed_size, size_t size) {

@@ -15,6 +15,7 @@
 #include "base/strings/slice.h"
 #include "base/strings/strbuf.h"
 #include "persist/files/chunk.h"
+#include "persist/rdb/back_lengths.h"
 
 namespace kvasir {
 
@@ -39,7 +40,8 @@ class RdbWriter {
   RdbWriter(std::string* out, bool compress, const std::function<void()>* drain = nullptr)
       : out_(out), drain_(drain), compress_(compress) {}
   // Writes into a sequence of chunks. Compression is left to their consumer.
-  RdbWriter(ChunkSink* sink, bool compress) : out_(&sink->chunk->bytes), sink_(sink), compress_(compress) {}
+  RdbWriter(ChunkSink* sink, bool compress, BackLength back_length)
+      : out_(&sink->chunk->bytes), sink_(sink), compress_(compress), back_length_(back_length) {}
 
   void byte(uint8_t b) { out_->push_back(static_cast<char>(b)); }
   void bytes(Slice s) {
@@ -51,6 +53,9 @@ class RdbWriter {
   void string(Slice s);
   // Writes a whole buffer as a string. When writing to chunks, a long buffer is referenced instead of copied.
   void string(const StrBuf* b);
+  // Writes a listpack of `size` bytes as a string. `stored` is LZF-compressed if it is shorter than that.
+  void listpack(Slice stored, size_t size);
+  void listpack(Slice image) { listpack(image, image.size); }
   // Writes an already LZF-compressed string whose original length is `size`.
   void packed_string(Slice lzf, size_t size);
   // Writes the header that precedes the LZF data of such a string.
@@ -74,6 +79,7 @@ class RdbWriter {
   ChunkSink* sink_ = nullptr;
   const std::function<void()>* drain_ = nullptr;
   bool compress_;
+  BackLength back_length_ = BackLength::kLong;
 };
 
 struct RdbHashTemplates;
@@ -107,6 +113,10 @@ class RdbInput {
   bool string(Slice* out, std::string* scratch);
   // The same, but a string of more than `longest` bytes is returned in *buffer.
   bool string(size_t longest, Slice* out, std::string* scratch, StrRef* buffer);
+  // Gives a listpack that string() has read the spelling that Listpack::valid() expects.
+  void normalize_listpack(Slice* image, std::string* scratch) {
+    has_ambiguous_length |= respell_back_lengths(image, BackLength::kLong, scratch);
+  }
   // Copies n bytes out.
   virtual bool read_into(char* to, size_t n);
   // Bytes still in the window.
@@ -157,6 +167,8 @@ class RdbInput {
   // The memory for a value of a type that can be far larger than its encoding.
   size_t memory_room = SIZE_MAX;
   bool out_of_memory = false;
+  // A listpack had an element whose length has two spellings (back_lengths.h).
+  bool has_ambiguous_length = false;
   // The hash templates of a file from Redis; null until the file has defined one.
   std::shared_ptr<RdbHashTemplates> hash_templates;
 

@@ -228,15 +228,16 @@ RdbLoadResult RdbLoader::check_sum() {
 RdbLoader::Step RdbLoader::read_part(uint8_t type, bool redis) {
   constexpr auto kLastForeignType = static_cast<uint8_t>(RdbOpcode::kSlotImport);
   const int version = source_->version;
-  if (is_redis_version(version)) {
+  if (is_redis_opcode(type, version)) {
     if (type == kRdbKeyMetadata) keys_with_metadata_++;
-    if (is_redis_opcode(type, version))
-      return rdb_read_redis_record(*source_, type) ? Step::kNext : Step::kShort;
-  } else if (is_inline_command(type, version)) {
+    return rdb_read_redis_record(*source_, type) ? Step::kNext : Step::kShort;
+  }
+  if (is_inline_command(type, version)) {
     progress_.refusal = kInlineCommandRefusal;
     log(LogLevel::kWarning, "%s", kInlineCommandRefusal);
     return end_with(RdbLoadResult::kUnsupported);
-  } else if (redis && type >= kFirstForeignType && type <= kLastForeignType) {
+  }
+  if (redis && !is_redis_version(version) && type >= kFirstForeignType && type <= kLastForeignType) {
     log(LogLevel::kWarning, "Can't handle foreign type or opcode %d in RDB with version %d", type, version);
     return end_with(RdbLoadResult::kFailed);
   }
@@ -415,10 +416,10 @@ bool RdbLoader::note_field(Slice name, const std::string& value) {
     replication_.offset = number();
   } else if (is("redis-ver")) {
     log(LogLevel::kNotice, "Loading RDB produced by Redis version %s", text);
-    progress_.by_redis = !by_valkey_;
+    progress_.by_redis = progress_.valkey_version.empty();  // Valkey 7.2 also writes a Redis version
   } else if (is("valkey-ver")) {
     log(LogLevel::kNotice, "Loading RDB produced by Valkey version %s", text);
-    by_valkey_ = true;
+    progress_.valkey_version = value;
     progress_.by_redis = false;
   } else if (is("ctime")) {
     log(LogLevel::kNotice, "RDB age %" PRId64 " seconds", std::max<int64_t>(0, began_ms_ / 1000 - number()));

@@ -110,7 +110,6 @@ class RdbLoader final : private RdbSource::Pacer {
   std::unique_ptr<RdbSource> source_;
   std::unique_ptr<Fiber> fiber_;
   bool cancelled_ = false;
-  bool by_valkey_ = false;  // Valkey 7.2 also writes a Redis version
   bool starving_ = false;
   uint64_t until_us_ = 0, resume_at_us_ = 0;
   uint64_t last_event_ = 0;  // offset of the last yield caused by event_bytes

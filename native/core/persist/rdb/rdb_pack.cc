@@ -32,6 +32,11 @@ bool distinct(const ListpackView& lp, unsigned step) {
   return true;
 }
 
+bool accept_listpack(RdbInput& in, Slice* image, std::string* scratch) {
+  in.normalize_listpack(image, scratch);
+  return Listpack::valid(*image);
+}
+
 std::optional<Listpack> listpack_of_ziplist(Slice ziplist) {
   Listpack lp = Listpack::make(ziplist.size);
   ZiplistReader reader(ziplist);

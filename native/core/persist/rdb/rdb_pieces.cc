@@ -6,8 +6,11 @@
 
 namespace kvasir {
 
-RdbPieces::RdbPieces(RdbRecords* records, bool compress, SnapshotMemory* memory)
-    : records_(*records), compress_(compress), chunk_(std::make_unique<Chunk>(memory)) {
+RdbPieces::RdbPieces(RdbRecords* records, bool compress, BackLength back_length, SnapshotMemory* memory)
+    : records_(*records),
+      compress_(compress),
+      back_length_(back_length),
+      chunk_(std::make_unique<Chunk>(memory)) {
   chunk = chunk_.get();
 }
 

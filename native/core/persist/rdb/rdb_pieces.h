@@ -33,13 +33,13 @@ class RdbRecords {
 class RdbPieces final : public CollectionSink, private ChunkSink {
  public:
   // records: outlives this. compress: rdbcompression.
-  RdbPieces(RdbRecords* records, bool compress, SnapshotMemory* memory);
+  RdbPieces(RdbRecords* records, bool compress, BackLength back_length, SnapshotMemory* memory);
   ~RdbPieces() override;
 
   // The writer for this record; callers use it for the entry's head.
   RdbWriter out() {
     if (!going_) chunk->update_charge();
-    return {this, compress_};
+    return {this, compress_, back_length_};
   }
   // Begins the value: writes the element count, and captures the metadata that follows the elements.
   void begin(const Entry& e, size_t elements);
@@ -66,6 +66,7 @@ class RdbPieces final : public CollectionSink, private ChunkSink {
 
   RdbRecords& records_;
   const bool compress_;
+  const BackLength back_length_;
   bool dated_ = false;   // a hash with expiring fields
   bool module_ = false;  // a module value, which has an end tag
   bool going_ = false;   // go() was called

@@ -48,8 +48,8 @@ bool RdbFileTarget::entry(int db, int slot, const Entry& e) {
 
 std::unique_ptr<CollectionSink> RdbFileTarget::open(int db, int /*slot*/, const Entry& e, size_t elements) {
   if (unstorable_ || failed_) return nullptr;
-  auto record =
-      std::make_unique<RdbPieces>(static_cast<RdbRecords*>(this), writer_.compresses(), chunk_->memory());
+  auto record = std::make_unique<RdbPieces>(static_cast<RdbRecords*>(this), writer_.compresses(),
+                                            options_.back_length, chunk_->memory());
   pieces_.push_back(record.get());
   RdbWriter to = record->out();
   select(to, db);

@@ -33,6 +33,7 @@ class RdbFileTarget final : public SnapshotTarget, private ChunkSink, private Rd
     RdbHeader header;        // header.libraries must be valid until begin()
     RdbFieldSource trailer;  // AUX fields that follow the keys; may be empty
     RdbAccess access = RdbAccess::kNone;
+    BackLength back_length = BackLength::kLong;
     // Block while the writer's queue is full. Otherwise the caller checks FileWriter::crowded().
     bool wait = false;
   };
@@ -65,7 +66,7 @@ class RdbFileTarget final : public SnapshotTarget, private ChunkSink, private Rd
   std::unique_ptr<Chunk> take_chunk() override { return writer_.take_chunk(); }
   void ended(const RdbPieces* record, std::vector<std::unique_ptr<Chunk>> rest) override;
   void on_abandoned(const RdbPieces* record) override;
-  RdbWriter out() { return {this, writer_.compresses()}; }
+  RdbWriter out() { return {this, writer_.compresses(), options_.back_length}; }
   [[nodiscard]] RdbEntryOptions options_of(const Entry& e) const;
   void select(RdbWriter& to, int db);
   void enter_slot(int slot);

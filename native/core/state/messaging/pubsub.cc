@@ -26,7 +26,7 @@ size_t send_all(Pushes* pushes, const Topic& topic, Encode encode) {
 
 size_t Subscriptions::memory() const {
   constexpr size_t kNode = sizeof(Topic*) + sizeof(size_t) + 2 * sizeof(void*);
-  size_t n = sizeof *this;
+  size_t n = sizeof *this + name_bytes;
   for (const auto& t : topics) n += t.size() * kNode + t.bucket_count() * sizeof(void*);
   return n;
 }
@@ -47,6 +47,7 @@ bool PubSub::subscribe(Client* c, TopicKind kind, Slice name) {
   }
   if (!c->subscriptions->topics[static_cast<size_t>(kind)].emplace(t, t->clients.size()).second) return false;
   t->clients.push_back(c);
+  c->subscriptions->name_bytes += name.size;
   if (c->subscriptions->total() == 1) clients_++;
   return true;
 }
@@ -59,6 +60,7 @@ bool PubSub::unsubscribe(Client* c, TopicKind kind, Slice name) {
   if (it == subscribed.end()) return false;
   const size_t at = it->second;
   subscribed.erase(it);
+  c->subscriptions->name_bytes -= name.size;
   if (c->subscriptions->total() == 0) clients_--;
   remove(c, kind, t, at);
   return true;

@@ -33,6 +33,7 @@ struct Topic {
 // One client's subscriptions.
 struct Subscriptions {
   std::array<std::unordered_map<Topic*, size_t>, 3> topics;  // by TopicKind
+  size_t name_bytes = 0;                                     // every subscriber is charged for a whole name
   [[nodiscard]] const std::unordered_map<Topic*, size_t>& of(TopicKind kind) const {
     return topics[static_cast<size_t>(kind)];
   }

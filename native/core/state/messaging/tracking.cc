@@ -6,6 +6,7 @@
 #include "base/threads/background.h"
 #include "state/clients/client.h"
 #include "state/requests/command_keys.h"
+#include "state/requests/key_access.h"
 
 namespace kvasir {
 
@@ -159,6 +160,8 @@ size_t ClientTracking::memory() const {
 void Tracking::remember(Client& tracker, const Command& command, std::span<const Slice> argv) {
   const ClientTracking& t = *tracker.tracking;
   if (t.options.bcast || (t.options.optin && !t.caching) || (t.options.optout && t.caching)) return;
+  // The cursor of CLUSTERSCAN only routes the request.
+  if (!command.key_specs.empty() && (static_cast<uint32_t>(command.key_specs[0]) & kKeyNone) != 0) return;
   each_key(command, argv, [&](int i) {
     const Slice name = argv[static_cast<size_t>(i)];
     auto it = table_.find(name);
@@ -171,9 +174,14 @@ void Tracking::remember(Client& tracker, const Command& command, std::span<const
       it = table_.insert(std::move(key)).first;
     }
     std::vector<uint64_t>& ids = (*it)->ids;
-    const auto at = std::lower_bound(ids.begin(), ids.end(), tracker.id);
-    if (at != ids.end() && *at == tracker.id) return;
-    ids.insert(at, tracker.id);
+    if (std::ranges::binary_search(ids, tracker.id)) return;
+    if (ids.size() == ids.capacity() && !ids.empty()) {
+      // Otherwise a key that is never written would collect the ID of every client that has come and gone.
+      items_ -= std::erase_if(
+          ids, [&](uint64_t id) { return !trackers_.contains(id) && !former_trackers_.contains(id); });
+      ids.reserve(2 * ids.size());
+    }
+    ids.insert(std::ranges::lower_bound(ids, tracker.id), tracker.id);
     items_++;
   });
 }

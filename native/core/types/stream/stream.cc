@@ -367,7 +367,11 @@ bool Stream::lag(const StreamGroup& g, int64_t* entries) const {
     *entries = 0;
     return true;
   }
-  if (read == StreamGroup::kUnknown || deleted_from(g.last_id)) read = estimate_read(g.last_id);
+  if (read == StreamGroup::kUnknown || deleted_from(g.last_id)) {
+    read = estimate_read(g.last_id);
+  } else if (length == 0 || g.last_id < first_id) {
+    read = static_cast<int64_t>(entries_added - length);  // trimmed entries are not left to read
+  }
   if (read == StreamGroup::kUnknown) return false;
   *entries = static_cast<int64_t>(entries_added - static_cast<uint64_t>(read));
   return true;

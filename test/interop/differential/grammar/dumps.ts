@@ -5,6 +5,7 @@
 import type { Mismatch, Pair } from '../pair.js';
 import type { Random } from '../random.js';
 import { formatBytes, formatCommand, type Reply, text } from '../resp.js';
+import { isSameDump, isSameEncoding } from '../versions.js';
 import { ancientValue } from './ancient.js';
 import { type Context, type Episode, type Group, type Step, steps } from './pattern.js';
 
@@ -44,7 +45,9 @@ const differ = (what: string, [subject, reference]: readonly [Reply, Reply]): Mi
 /** Sends one command to both servers, and returns a mismatch if the replies differ. */
 async function agree(pair: Pair, ...args: string[]): Promise<Mismatch | null> {
   const replies = await pair.call(...args);
-  const same = replies[0].type === replies[1].type && text(replies[0]) === text(replies[1]);
+  const same =
+    replies[0].type === replies[1].type &&
+    (text(replies[0]) === text(replies[1]) || isSameEncoding(text(replies[0]), text(replies[1])));
   return same ? null : differ(formatCommand(args).slice(0, 400), replies);
 }
 
@@ -79,7 +82,7 @@ function exchange({ random }: Context): Episode {
         !isUnordered &&
         !text(about).includes('ql_compressed:1') &&
         !(TIMED.test(name) && text(about).includes('encoding:stream'));
-      if (comparable && ours.value !== theirs.value) return differ('DUMP', dumps);
+      if (comparable && !isSameDump(text(ours), text(theirs))) return differ('DUMP', dumps);
       const restored = await Promise.all([
         pair.subject.call('RESTORE', 'dumped', '0', text(theirs), 'REPLACE'),
         pair.reference.call('RESTORE', 'dumped', '0', text(ours), 'REPLACE'),

@@ -3,6 +3,7 @@
 import { WAIT_MS } from '../../../support/timeouts.js';
 import type { Mismatch, Pair } from '../pair.js';
 import { formatCommand, items, quote, type Reply, text } from '../resp.js';
+import { isSameDump } from '../versions.js';
 import {
   build,
   type Context,
@@ -135,7 +136,7 @@ function exchangeDumps(name: string): Episode {
       const [type] = await pair.call('TYPE', name);
       if (text(type) !== 'hash') return null;
       const [encoding] = await pair.call('OBJECT', 'ENCODING', name);
-      if (text(encoding) === 'listpack' && text(ours) !== text(theirs))
+      if (text(encoding) === 'listpack' && !isSameDump(text(ours), text(theirs)))
         return { index: -1, subject: quote(text(ours)), reference: quote(text(theirs)) };
       for (const payload of [ours, theirs]) {
         const different = await pair.exchange([

@@ -129,8 +129,8 @@ export const redisAdditions: Group = {
       damage: false,
     }),
     entry(2, ['XTRIM', stream, trimming, policy]),
-    entry(2, ['XDELEX', stream, ...ids]),
-    entry(3, ['XACKDEL', stream, group, ...ids]),
+    entry(2, ['XDELEX', stream, ...ids], { rule: 'deletion codes' }),
+    entry(3, ['XACKDEL', stream, group, ...ids], { rule: 'deletion codes' }),
     entry(
       4,
       [

@@ -393,7 +393,7 @@ export const streams: Group = {
     entry(0.2, [oneOf('XGROUP', 'XINFO'), oneOf('HELP', 'BOGUS', 'CREATE', 'STREAM', 'GROUPS')]),
     entry(3, ['XINFO', 'STREAM', everyKey]),
     entry(3, ['XINFO', 'STREAM', everyKey, 'FULL', maybe(0.5, 'COUNT', count)], times),
-    entry(3, ['XINFO', 'GROUPS', everyKey]),
+    entry(3, ['XINFO', 'GROUPS', everyKey], { rule: 'delivery times' }),
     entry(2, ['XINFO', 'CONSUMERS', streamKey, group], times),
     steps(2, dumped),
     entry(1, ['DEBUG', 'DIGEST-VALUE', everyKey], undamaged),
