@@ -9,6 +9,7 @@ import { ServerError } from '../base/server-error.js';
 import { subtract, union } from '../base/slots.js';
 import { BusSockets } from '../bus/bus-sockets.js';
 import { frameKind } from '../bus/frames.js';
+import { Flag } from '../bus/wire/wire.js';
 import type { SlotFields } from '../native/rdb.js';
 import { ControllerFile } from '../node/controller-file.js';
 import { DataFiles } from '../node/data-files.js';
@@ -206,6 +207,7 @@ export class Cluster implements ShardNode {
     const { config, log, native } = this.#deps;
     return new NodesFile(config.directory.path, config.str('cluster-config-file'), {
       lock: (path) => native.cluster.lockFile(path),
+      lockCompanion: (path) => native.cluster.lockCompanion(path),
       warn: (text) => log.warning(text),
     });
   }
@@ -370,8 +372,9 @@ export class Cluster implements ShardNode {
       return;
     }
     const { offset } = replication.history;
+    const mayTakeOver = (id: string) => id !== '' && !this.topology.view.table.find(id)?.is(Flag.nofailover);
     const best = replicas.findLast(
-      ({ stage, ackOffset, nodeId }) => stage === 'online' && ackOffset === offset && nodeId !== '',
+      ({ stage, ackOffset, nodeId }) => stage === 'online' && ackOffset === offset && mayTakeOver(nodeId),
     );
     if (best === undefined) {
       log.notice('Unable to find a replica to perform the auto failover on shutdown.');
@@ -542,7 +545,11 @@ export class Cluster implements ShardNode {
   /** The text of CLUSTER INFO. */
   info(): string {
     const peer = this.#sockets.refusedPeer;
-    return this.topology.views.info() + (peer === null ? '' : `cluster_bus_password_mismatch:${peer}\r\n`);
+    const { isCurrent = true, atSeconds = 0 } = this.#file?.saved ?? {};
+    const saves = `cluster_config_save_status:${isCurrent ? 'ok' : 'err'}\r\ncluster_config_last_save_time:${atSeconds}\r\n`;
+    return (
+      this.topology.views.info() + saves + (peer === null ? '' : `cluster_bus_password_mismatch:${peer}\r\n`)
+    );
   }
 
   get linkCount(): number {

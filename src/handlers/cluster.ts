@@ -110,6 +110,11 @@ function unknownSubcommand(name: string): ErrorReply {
 
 // ---------------------------------------------------------------------- slots
 
+function refusalOnReplica(cluster: Cluster, commands: string): ErrorReply | null {
+  if (!cluster.topology.view.myself.isReplica) return null;
+  return new ErrorReply(`ERR Please use ${commands} only with primaries.`);
+}
+
 /** ADDSLOTS and DELSLOTS */
 function slotList(order: 'addSlots' | 'delSlots'): TsHandler {
   return handler((cluster, call, args) => {
@@ -119,7 +124,10 @@ function slotList(order: 'addSlots' | 'delSlots'): TsHandler {
       if (slot === null) return BAD_SLOT;
       slots.push(slot);
     }
-    return administer(cluster, call, (commands) => commands[order](slots));
+    return (
+      refusalOnReplica(cluster, 'ADDSLOTS/DELSLOTS') ??
+      administer(cluster, call, (commands) => commands[order](slots))
+    );
   });
 }
 
@@ -137,7 +145,10 @@ function slotRanges(order: 'addSlots' | 'delSlots', name: string): TsHandler {
       }
       for (let slot = first; slot <= last; slot++) slots.push(slot);
     }
-    return administer(cluster, call, (commands) => commands[order](slots));
+    return (
+      refusalOnReplica(cluster, 'ADDSLOTSRANGE/DELSLOTSRANGE') ??
+      administer(cluster, call, (commands) => commands[order](slots))
+    );
   });
 }
 
@@ -375,8 +386,10 @@ export const clusterHandlers = {
   'cluster|delslots': slotList('delSlots'),
   'cluster|delslotsrange': slotRanges('delSlots', 'delslotsrange'),
   'cluster|failover': failover,
-  'cluster|flushslots': handler((cluster, call) =>
-    administer(cluster, call, (commands) => commands.flushSlots()),
+  'cluster|flushslots': handler(
+    (cluster, call) =>
+      refusalOnReplica(cluster, 'FLUSHSLOTS') ??
+      administer(cluster, call, (commands) => commands.flushSlots()),
   ),
   'cluster|forget': handler((cluster, call, args) =>
     administer(cluster, call, (commands) => commands.forget(args[2]!, describeRequester(call))),

@@ -33,6 +33,8 @@ export class NodesFileError extends Error {}
 export interface NodesFileDependencies {
   /** Returns '' on success, 'busy' if the file is already locked, or the errno text. */
   lock(path: string): string;
+  /** Locks NAME.lock too, which is all that Valkey locks since 9.1.3. */
+  lockCompanion?(path: string): string;
   warn(text: string): void;
 }
 
@@ -42,6 +44,9 @@ export class NodesFile {
   #locked: string | null = null;
   /** A descriptor of the file that the last save replaced. Without it, the rename would wait for the file's blocks to be freed. */
   #replaced: number | null = null;
+
+  /** Whether the last save succeeded, and the Unix time of the last one that did. */
+  readonly saved = { isCurrent: true, atSeconds: 0 };
 
   #background: { readonly cancel: Cancel; readonly temporary: string } | null = null;
 
@@ -92,7 +97,7 @@ export class NodesFile {
 
   #lock(path: string): void {
     const { name } = this;
-    const error = this.#tryLock(path);
+    const error = this.deps.lockCompanion?.(`${path}.lock`) || this.#tryLock(path);
     if (error === 'busy') {
       throw new NodesFileError(
         `Sorry, the cluster configuration file ${name} is already used by a different Cluster node. Please make sure ` +
@@ -158,7 +163,11 @@ export class NodesFile {
   }
 
   #ended(failure: ReplaceFailure | null): string | null {
-    if (failure === null) return null;
+    this.saved.isCurrent = failure === null;
+    if (failure === null) {
+      this.saved.atSeconds = Math.floor(Date.now() / 1000);
+      return null;
+    }
     // The lock had moved to the temporary file, so lock the old file again.
     if (failure.step === 'rename') this.#tryLock(this.#path);
     this.deps.warn(`${FAILURES[failure.step]}: ${failure.reason}`);

@@ -276,7 +276,11 @@ export class BusContext implements ClusterView {
   bumpEpoch(): boolean {
     const { myself } = this;
     const newestEpoch = this.table.maxEpoch(this.currentEpoch);
-    if (myself.configEpoch !== 0 && myself.configEpoch === newestEpoch) return false;
+    // A tie with a node that is down would never be resolved.
+    const isTied = this.table.nodes.some(
+      (node) => node !== myself && node.isPrimary && node.configEpoch === newestEpoch,
+    );
+    if (myself.configEpoch !== 0 && myself.configEpoch === newestEpoch && !isTied) return false;
     this.currentEpoch = newestEpoch + 1;
     myself.configEpoch = this.currentEpoch;
     this.notice(`New configEpoch set to ${myself.configEpoch}`);

@@ -361,8 +361,8 @@ export class Receiver {
       links.bind(link, node);
       context.table.add(node);
     }
-    // The gossip of a MEET is accepted although its sender is not known yet.
-    parts.gossip.gossip(this.#align(message.bytes), link.node);
+    // The nodes that it names are added only after its handshake.
+    parts.gossip.gossip(this.#align(message.bytes), null);
     return true;
   }
 
@@ -481,8 +481,17 @@ export class Receiver {
     } else if (!sender.isReplica) {
       // The node was known only from gossip that did not include its role.
       sender.flags |= Flag.replica;
+      context.table.removeSlots(sender);
+      context.changed('topology');
     }
     if (primary === undefined || primary === sender || sender.primary === primary) return true;
+    if (this.#follows(primary, sender)) {
+      // One of the claims is stale, and Valkey refuses a nodes.conf with a cycle.
+      context.notice(
+        `Ignoring claim of node ${context.name(sender)} that it replicates node ${context.name(primary)}: it would close a replicaof cycle`,
+      );
+      return true;
+    }
     sender.primary?.removeReplica(sender);
     context.notice(
       `Node ${context.name(sender)} is now a replica of node ${context.name(primary)} in shard ${primary.shardId}`,
@@ -493,6 +502,13 @@ export class Receiver {
     roles.updateShard(sender, primary.shardId);
     context.changed('topology');
     return true;
+  }
+
+  /** Whether the node replicates `head`, also through other replicas. A loaded nodes.conf may have a cycle. */
+  #follows(node: ClusterNode, head: ClusterNode): boolean {
+    const chain = new Set<ClusterNode>();
+    for (let next = node.primary; next !== null && !chain.has(next); next = next.primary) chain.add(next);
+    return chain.has(head);
   }
 
   /**

@@ -12,6 +12,7 @@
  */
 
 import { command } from '../../base/request.js';
+import { hasRecentFixes } from '../../base/valkey-versions.js';
 import { SHORTEST_GRANT } from '../gossip/slots/doubtful.js';
 import { type EndState, EPOCH, Job, type JobOrigin, LEASE, MOVE_CLOSED, SIZE, syncSlots } from './job.js';
 import { ownersOf } from './ranges.js';
@@ -21,7 +22,7 @@ const MAX_REPLY_BYTES = 1024;
 /** How long after the expiry of a grant the target may take to confirm the abort, in ms. */
 const ABORT_GRACE = 1000;
 const MISPLACES_WRITES =
-  "The target runs Valkey, whose replicas would put writes into the wrong database after a migration with several databases. Move the slots key by key, as 'kvasir cluster reshard' does";
+  "The target runs a version of Valkey whose replicas would put writes into the wrong database after a migration with several databases. Move the slots key by key, as 'kvasir cluster reshard' does";
 
 export interface Credentials {
   /** null: the default user. */
@@ -40,7 +41,7 @@ export class ExportJob extends Job {
   #credentials: Credentials | null = null;
   #awaiting = false;
   /** What the reply to #identifyTarget() has shown so far; null: no such reply is being read. */
-  #identity: { isKvasir: boolean } | null = null;
+  #identity: { keepsDatabases: boolean } | null = null;
   /** When ESTABLISH was sent, and how long its reply took. Later messages queue behind data. */
   #establishSentAt = 0;
   #roundTripMs = 0;
@@ -118,7 +119,7 @@ export class ExportJob extends Job {
   }
 
   /**
-   * Valkey 9.1 passes our SELECTs on to its replicas, between its own writes, and takes its own database to be still selected.
+   * Valkey before 9.0.7 and 9.1.3 passes our SELECTs on to its replicas, between its own writes, and takes its own database to be still selected.
    * No order of commands avoids that, so such a target is refused.
    */
   #identifyTarget(): void {
@@ -127,22 +128,24 @@ export class ExportJob extends Job {
       this.#establish();
       return;
     }
-    this.#identity = { isKvasir: false };
+    this.#identity = { keepsDatabases: false };
     world.write(this.link, command('INFO', 'server'));
     this.setState('reading-establish-response');
     world.listen(this.link);
   }
 
   /** An empty line ends the section. A target that refuses INFO is given the benefit of the doubt. */
-  #readIdentity(text: string, identity: { isKvasir: boolean }): void {
+  #readIdentity(text: string, identity: { keepsDatabases: boolean }): void {
     const isRefused = text.startsWith('-');
-    identity.isKvasir ||= text.startsWith('kvasir_version:');
+    const [field, value = ''] = text.split(':');
+    identity.keepsDatabases ||=
+      field === 'kvasir_version' || (field === 'valkey_version' && hasRecentFixes(value));
     if (text !== '' && !isRefused) {
       this.world.listen(this.link);
       return;
     }
     this.#identity = null;
-    if (identity.isKvasir || isRefused) this.#establish();
+    if (identity.keepsDatabases || isRefused) this.#establish();
     else this.fail(MISPLACES_WRITES);
   }
 

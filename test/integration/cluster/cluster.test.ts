@@ -1,4 +1,5 @@
 /** Cluster mode: node discovery, slot coverage, redirects and failover. */
+import { spawnSync } from 'node:child_process';
 import { Cluster as IoCluster } from 'ioredis';
 import { afterEach, describe, expect, test } from 'vitest';
 import {
@@ -259,6 +260,8 @@ describe('cluster mode', () => {
       (error: Error) => error.message,
     );
     expect(second).toContain('is already used by a different Cluster node');
+    // Valkey tries only this lock.
+    expect(spawnSync('flock', ['-n', `${server.directory}/nodes.conf.lock`, 'true']).status).toBe(1);
   });
 
   test('ioredis routes commands to the right nodes', async () => {

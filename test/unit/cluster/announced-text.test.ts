@@ -59,9 +59,10 @@ test('random text is read back the same, or dropped', () => {
     expect(load(file).nodes.map(({ ip, announced }) => [ip, announced])).toEqual(
       nodes.map(({ ip, announced }) => [ip, announced]),
     );
-    expect(nodes.slice(0, 2).map(({ announced }) => announced.availabilityZone)).toEqual(
-      [mine, theirs].map(({ availabilityZone }) => availabilityZone),
-    );
+    expect(nodes.slice(0, 2).map(({ announced }) => announced.availabilityZone)).toEqual([
+      mine.availabilityZone,
+      [...theirs.availabilityZone].some((c) => c < ' ') ? '' : theirs.availabilityZone,
+    ]);
     // Valkey and earlier releases refuse other characters.
     for (const [, zone] of file.matchAll(/availability-zone=([^,]*)/g))
       expect(zone).toMatch(/^[-./:\w`\x80-\xff]+$/);

@@ -79,7 +79,7 @@ describe('meeting', () => {
     expect(harness.logged(/^Clusterbus handshake timeout 10.0.0.7:17000$/)).toBe(true);
   });
 
-  test('an incoming MEET adds a handshake node, applies its gossip, and reveals our address', () => {
+  test('an incoming MEET adds a handshake node but not the nodes that it names, and reveals our address', () => {
     const harness = new Harness(null);
     const link = harness.bus.accepted('10.0.0.2', '10.0.0.1', null);
     const gossip = [{ id: id('c') }, { id: id('d'), flags: Flag.primary | Flag.noaddr }];
@@ -88,7 +88,7 @@ describe('meeting', () => {
     const handshake = harness.bus.table.nodes.find((node) => node.is(Flag.handshake))!;
     expect(handshake).toMatchObject({ ip: '10.0.0.2', tcpPort: 7000, busPort: 17000 });
     expect(handshake.is(Flag.meet)).toBe(false);
-    expect(harness.node('c').isPrimary).toBe(true);
+    expect(harness.bus.table.find(id('c'))).toBeUndefined();
     expect(harness.bus.table.find(id('d'))).toBeUndefined();
     expect(harness.sent.map(({ message }) => message.body.kind)).toEqual(['pong']);
     // A second MEET on the same link has no effect.

@@ -71,7 +71,9 @@ describe('cluster-replica-no-failover if-empty', () => {
   test('keeps a replica without data from starting an election, unless an operator forces it', () => {
     const harness = orphan(0);
     expect(harness.bus.currentEpoch).toBe(3);
-    expect(harness.logged(/^Currently unable to failover: I have received no data/)).toBe(true);
+    expect(
+      harness.logged(/^Currently unable to failover: Replication offset is 0, so I have received no data/),
+    ).toBe(true);
     expect(harness.myself.is(Flag.nofailover)).toBe(false);
     expect(harness.bus.commands.failover('force', 'test')).toBeNull();
     harness.pass(200, ['a']);
@@ -111,4 +113,20 @@ test('an unknown extension or packet type is logged once', () => {
     expect.stringContaining('extension type 99'),
     expect.stringContaining('packet type: 98'),
   ]);
+});
+
+test('a claim that would close a cycle of replicas is ignored', () => {
+  const harness = Harness.up('b', CLUSTER);
+  harness.receive('r', MessageType.pong, { replicaOf: id('s') });
+  harness.receive('s', MessageType.pong, { replicaOf: id('r') });
+  expect(['r', 's'].map((name) => harness.node(name).primary?.id)).toEqual([id('s'), id('a')]);
+});
+
+test('BUMPEPOCH ends a tie with another primary', () => {
+  const harness = Harness.up('c', CLUSTER);
+  harness.bus.commands.bumpEpoch();
+  expect(harness.myself.configEpoch).toBe(3);
+  harness.node('b').configEpoch = 3;
+  harness.bus.commands.bumpEpoch();
+  expect(harness.myself.configEpoch).toBe(4);
 });

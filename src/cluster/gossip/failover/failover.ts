@@ -3,6 +3,7 @@
 import { Flag } from '../../../bus/wire/wire.js';
 import type { ClusterNode } from '../../view/node.js';
 import { type BusContext, sameShard } from '../context.js';
+import { FAIL_UNDONE_AFTER } from '../membership/failures.js';
 import type { Sender } from '../sender.js';
 import type { Roles } from './roles.js';
 
@@ -31,7 +32,8 @@ const OBSTACLES: Record<Exclude<Obstacle, 'none'>, string> = {
     "'cluster-replica-validity-factor' configuration option.",
   frozen: 'The cluster is changing to durable-replication.',
   diverged: 'My data have diverged from my primary.',
-  empty: "I have received no data from my primary, and 'cluster-replica-no-failover' is 'if-empty'.",
+  empty:
+    "Replication offset is 0, so I have received no data from my primary, and 'cluster-replica-no-failover' is 'if-empty'.",
   incomplete: 'My data are not completely loaded.',
   delay: 'Waiting the delay before I can start a new failover.',
   expired: 'Failover attempt expired.',
@@ -272,8 +274,9 @@ export class Failover {
       `Starting a failover election for epoch ${context.currentEpoch}, node config epoch is ${myself.epoch}`,
     );
     // Force the vote in a manual failover, or if we are the best candidate, because voters may not have heard
-    // yet that our primary failed.
-    this.sender.requestVotes({ force: manual.active || this.#isBest(primary) });
+    // yet that our primary failed. After a longer time, they may have seen it return.
+    const isNews = context.now - primary.failTime <= context.settings.nodeTimeout * FAIL_UNDONE_AFTER;
+    this.sender.requestVotes({ force: manual.active || (isNews && this.#isBest(primary)) });
     election.asked = true;
   }
 
@@ -311,6 +314,9 @@ export class Failover {
     // Late votes for an election that was given up do not count for the next one.
     if (!voter.votes || !election.asked || epoch < election.epoch) return;
     election.voters.add(voter.shardId);
+    this.context.notice(
+      `Failover auth ACK from ${this.context.name(voter)} for epoch ${epoch} (ACKs ${election.voters.size}, quorum ${this.context.quorum})`,
+    );
     this.context.pendingWork.failover = true;
   }
 

@@ -10,7 +10,7 @@ import type { Rediscovery } from './rediscovery.js';
 
 /** How long a failure report is valid, in node timeouts. */
 const REPORT_VALID = 2;
-const FAIL_UNDONE_AFTER = 2;
+export const FAIL_UNDONE_AFTER = 2;
 const ADDRESS_CURRENT_FOR = 2;
 /** The random ping goes to the node with the least freshness() among this many samples. */
 const RANDOM_PING_SAMPLES = 16;

@@ -156,7 +156,9 @@ export class GossipReader {
       context.changed('topology');
     }
     if (!withheld) {
-      this.#announced(sender, acceptable(extensions.announced));
+      const announced = acceptable(extensions.announced);
+      const isZoneText = ![...announced.availabilityZone].some((c) => c < ' ');
+      this.#announced(sender, isZoneText ? announced : { ...announced, availabilityZone: '' });
       sender.replicaPriority = extensions.replicaPriority ?? 0;
     }
     const wasInOurShard = sameShard(sender, myself);
