@@ -5,6 +5,7 @@ import {
   closeSync,
   cpSync,
   existsSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   openSync,
@@ -35,6 +36,7 @@ const SCRATCH_BYTES = 6 * 2 ** 30;
 export interface HarnessOptions {
   /** The directory with valkey-server and the tools. */
   programs: string;
+  isKvasir: boolean;
   logs: string;
   limitSeconds: number;
   args: readonly string[];
@@ -68,6 +70,14 @@ function findScratchSpace(): string {
   return bavail * bsize >= SCRATCH_BYTES ? '/dev/shm' : tmpdir();
 }
 
+/** Kvasir reports Valkey 9.1's names of encodings. */
+function renameEncodings(tests: string): void {
+  for (const file of globSync(join(tests, '**/*.tcl'))) {
+    const text = readFileSync(file, 'latin1');
+    if (text.includes('btree')) writeFileSync(file, text.replaceAll(/\bbtree\b/g, 'skiplist'), 'latin1');
+  }
+}
+
 /** Runs one unit at a time. Each instance has its own ports and its own copy of the tests, which write to tests/tmp. */
 export class Harness {
   readonly #directory: string = mkdtempSync(join(findScratchSpace(), 'kvasir-suite-'));
@@ -82,6 +92,7 @@ export class Harness {
       rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 });
     });
     cpSync(join(VALKEY_PEER, 'src/tests'), join(this.#directory, 'tests'), { recursive: true });
+    if (options.isKvasir) renameEncodings(join(this.#directory, 'tests'));
     symlinkSync(join(VALKEY_PEER, 'src/utils'), join(this.#directory, 'utils'));
   }
 

@@ -1,5 +1,5 @@
 /** `npm run test:valkey`: Valkey's own test suite against Kvasir. Runs in the package root. */
-import { mkdtempSync, readFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
@@ -8,8 +8,6 @@ import { Harness, type HarnessOptions, installHarnessTools, linkPrograms, MAX_JO
 import { installPeer } from './peer.js';
 import type { UnitResult } from './results.js';
 import { runsAlone, selectUnits, type Unit } from './units.js';
-
-const SKIP_LIST = resolve('test/valkey-suite.skip');
 
 interface Options {
   quick?: true;
@@ -52,9 +50,17 @@ async function runUnits(units: readonly Unit[], jobs: number, options: HarnessOp
   return total;
 }
 
+/** The common skip list, and that of the peer's version. */
+function readSkipLists(): string {
+  const header = readFileSync(join(VALKEY_PEER, 'src/src/version.h'), 'utf8');
+  const series = /VALKEY_VERSION "(\d+\.\d+)/.exec(header)?.[1];
+  const lists = ['test/valkey-suite.skip', `test/valkey-suite.${series}.skip`].filter(existsSync);
+  return lists.map((list) => readFileSync(list, 'utf8')).join('\n');
+}
+
 function reportUnusedSkips(excluded: readonly string[]): void {
-  for (const line of readFileSync(SKIP_LIST, 'utf8').split('\n')) {
-    if (/^[^#]/.test(line) && !excluded.includes(line))
+  for (const line of readSkipLists().split('\n')) {
+    if (/^(?!#|\/|unit\/|integration\/)./.test(line) && !excluded.includes(line))
       console.log(`note: no case matches "${line}" of the skip list`);
   }
 }
@@ -67,17 +73,22 @@ async function runSuite(names: string[], options: Options): Promise<void> {
     console.log(`unavailable: Valkey's suite needs its source tree in ${VALKEY_PEER}/src. ${whyNoSource}`);
     return;
   }
-  const units = selectUnits(join(VALKEY_PEER, 'src/tests'), names, options);
+  const skipped = options.reference ? [] : readSkipLists().split('\n');
+  const units = selectUnits(join(VALKEY_PEER, 'src/tests'), names, options).filter(
+    ({ name }) => !skipped.includes(name),
+  );
   const logs = mkdtempSync(join(tmpdir(), 'kvasir-suite-logs-'));
   const programs = join(options.reference ? VALKEY_PEER : logs, 'bin');
   const args = [...(options.arg ?? [])];
   if (options.only !== undefined) args.push('--only', `/${options.only}`);
   if (!options.reference) {
     linkPrograms(programs, resolve('bin/kvasir-server'));
-    args.push('--skipfile', SKIP_LIST);
+    writeFileSync(join(logs, 'skip'), readSkipLists());
+    args.push('--skipfile', join(logs, 'skip'));
   }
   const { passed, failures, excluded } = await runUnits(units, options.jobs, {
     programs,
+    isKvasir: !options.reference,
     logs,
     limitSeconds: options.limit,
     args,
