@@ -152,7 +152,7 @@ test.skipIf(SANITIZED)('a replica gives back the memory of a large transaction',
 
 test('a replica reads HSETEX on a key named FIELDS as its primary did', async () => {
   const { primary, replica } = await startPair();
-  expect(await primary.send('HSETEX', 'FIELDS', 2, 'fields', 1, 'other', 2)).toBe(1);
+  expect(await primary.send('HSETEX', 'FIELDS', 'FIELDS', 2, 'fields', 1, 'other', 2)).toBe(1);
   await same(primary, replica);
   expect(await replica.send('HGET', 'FIELDS', 'fields')).toBe('1');
 });

@@ -306,7 +306,7 @@ test('wrong types and arguments', async () => {
   expect(await client.send('HSETEX', 'h', 'PERSIST', 'FIELDS', '1', 'a', 'b')).toEqual(syntax);
   expect(await client.send('HGETEX', 'h', 'KEEPTTL', 'FIELDS', '1', 'a')).toEqual(syntax);
   // A key may be named like the FIELDS keyword.
-  expect(await client.send('HSETEX', 'fields', '2', 'a', '1', 'b', '2')).toBe(1);
+  expect(await client.send('HSETEX', 'fields', 'FIELDS', '2', 'a', '1', 'b', '2')).toBe(1);
   expect(await client.send('HMGET', 'fields', 'a', 'b')).toEqual(['1', '2']);
   await client.send('HSET', 'h', 'text', 'x', 'most', '9223372036854775807');
   expect(await client.send('HINCRBY', 'h', 'text', '1')).toEqual(

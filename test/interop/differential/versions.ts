@@ -45,7 +45,11 @@ export const isIncomparable = (args: readonly string[]): boolean =>
 export const isSameDump = (ours: string, theirs: string): boolean =>
   reference.isValkey92 ? ours.slice(0, -10) === theirs.slice(0, -10) : ours === theirs;
 
-const RENAMED_ENCODINGS = ['$8\r\nskiplist\r\n$5\r\nbtree\r\n', '$9\r\nhashtable\r\n$8\r\nlistpack\r\n'];
+/** Valkey 9.2 has renamed the skiplist, and keeps hashes with field TTLs in a listpack. */
+export const isSameEncoding = (ours: string, theirs: string): boolean =>
+  reference.isValkey92 && ['skiplist btree', 'hashtable listpack'].includes(`${ours} ${theirs}`);
+
+const bulkText = (frame: Buffer): string => /^\$\d\r\n(\w+)\r\n$/.exec(`${frame}`)?.[1] ?? '';
 
 /** Our reply, and that of a version that words it differently. */
 const REWORDED: [RegExp, RegExp][] = [
@@ -70,6 +74,5 @@ const isSamePayload = (ours: Buffer, theirs: Buffer): boolean =>
   theirs.at(-FOOTER_BYTES) === 81 &&
   ours.subarray(0, -FOOTER_BYTES).equals(theirs.subarray(0, -FOOTER_BYTES));
 
-/** Valkey 9.2 has renamed the skiplist, keeps hashes with field TTLs in a listpack, and dumps every value as version 81. */
 export const differsOnlyInEncoding = (ours: Buffer, theirs: Buffer): boolean =>
-  reference.isValkey92 && (RENAMED_ENCODINGS.includes(`${ours}${theirs}`) || isSamePayload(ours, theirs));
+  reference.isValkey92 && (isSameEncoding(bulkText(ours), bulkText(theirs)) || isSamePayload(ours, theirs));

@@ -40,7 +40,7 @@ class RdbWriter {
   RdbWriter(std::string* out, bool compress, const std::function<void()>* drain = nullptr)
       : out_(out), drain_(drain), compress_(compress) {}
   // Writes into a sequence of chunks. Compression is left to their consumer.
-  RdbWriter(ChunkSink* sink, bool compress, BackLength back_length)
+  RdbWriter(ChunkSink* sink, bool compress, BackLength back_length = BackLength::kLong)
       : out_(&sink->chunk->bytes), sink_(sink), compress_(compress), back_length_(back_length) {}
 
   void byte(uint8_t b) { out_->push_back(static_cast<char>(b)); }
