@@ -44,13 +44,17 @@ const figure = (title: string, name: keyof Row, format: Format, minor = false): 
 const COLUMNS: Column<Row>[] = [
   {
     title: 'Database',
-    cell: ({ db }) => <a href={formatSelection('keys', { db, key: null })}>{db}</a>,
+    cell: ({ db }) => (
+      <a class="name" href={formatSelection('keys', { db, key: null })}>
+        {db}
+      </a>
+    ),
     sortBy: ({ db }) => db,
   },
   figure('Keys', 'keys', formatCount),
   figure('Size', 'bytes', formatBytes),
   figure('Limit', 'limit', formatBytes, true),
-  figure('Full', 'fullness', (share) => formatPercent(share && 100 * share)),
+  figure('Full', 'fullness', (share) => formatPercent(share && Math.floor(100 * share))),
   figure('Commands/s', 'commandsPerSecond', formatCount),
   figure('Commands', 'commands', formatCount, true),
   figure('CPU time', 'usec', formatMicros, true),
