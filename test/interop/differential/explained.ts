@@ -159,6 +159,10 @@ export const rules = {
       items(a).length === items(b).length &&
       items(a).every((code, i) => [text(code), '2'].includes(text(items(b)[i]!))),
   },
+  'compressed payload': {
+    reason: 'the two LZF compressors find different matches',
+    same: (a, b) => text(a)[0] === text(b)[0] && [a, b].some((payload) => text(payload)[1] === '\xc3'),
+  },
   unordered: {
     reason: 'the order follows the hash seed, which every server draws at random',
     same: (a, b) => unorderedForm(a) === unorderedForm(b),

@@ -112,7 +112,7 @@ export const sets: Group = {
     entry(1, ['SREM', 'dump0', repeat(1, 9, few)]),
     entry(2, ['SADD', 'dump1', repeat(1, 2, fewWords)]),
     entry(1, ['SREM', 'dump1', repeat(1, 3, fewWords)]),
-    entry(2, ['DUMP', oneOf('dump0', 'dump1')], undamaged),
+    entry(2, ['DUMP', oneOf('dump0', 'dump1')], { ...undamaged, rule: 'compressed payload' }),
     entry(0.3, ['DEL', oneOf('dump0', 'dump1')]),
     steps(0.3, ({ random }) => {
       const name = random.pick(LIMITS);
