@@ -5,7 +5,7 @@
 import type { Cancel } from '../base/file-steps.js';
 import type { AofBinding } from '../native/aof.js';
 import type { HeaderField } from '../native/rdb.js';
-import { findAof, type Place } from './choice/facts.js';
+import { aofName, findAof, type Place } from './choice/facts.js';
 import { headerFields } from './choice/rdb-header.js';
 import type { Coverage } from './data-directory.js';
 import { unlessUnreadable } from './file-marks.js';
@@ -20,11 +20,14 @@ export class AofAtSave {
   #source: AofBinding | Coverage;
 
   /** `writer` is null if the AOF in that place is off. */
-  constructor(place: Place, writer: AofBinding | null) {
+  constructor(place: Place, writer: AofBinding | null, isAofOfAnother: boolean) {
     this.#source = writer ?? 'off';
     writer?.startSync();
     const { seal = 'none', baseSeal = 'none' } = unlessUnreadable(() => findAof(place)) ?? {};
-    this.header = headerFields({ wasOn: writer?.state().error === 0, seal, baseSeal });
+    this.header = headerFields(
+      { wasOn: writer?.state().error === 0, seal, baseSeal },
+      isAofOfAnother ? '' : aofName(place),
+    );
   }
 
   /** Blocks. It must also be called before the writer is stopped. */

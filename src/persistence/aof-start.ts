@@ -13,7 +13,7 @@ import {
 } from './aof-load.js';
 import type { AofStore, BaseFormat } from './aof-store.js';
 import { aofDirectory, type FoundAof, placeOf } from './choice/facts.js';
-import type { DataDirectory } from './data-directory.js';
+import type { ChosenAof, DataDirectory } from './data-directory.js';
 import { isForbidden } from './file-contents.js';
 import type { SlotsInFiles } from './slots-in-files.js';
 import { isGivenUp, type SnapshotJob, type SnapshotOutcome } from './snapshot-jobs.js';
@@ -92,14 +92,16 @@ export class AofStart {
   }
 
   /**
-   * Loads the files at start-up. Without `appendonly`, it changes none of them. If that is given as `no` and they
-   * are damaged, it returns false and leaves the server empty.
+   * Loads the files at start-up. Without `appendonly`, it changes none of them. If they cannot be replayed and the
+   * snapshot will do, it returns false and leaves the server empty.
    * @throws ServerError, after logging why.
    */
-  async load(found: FoundAof, sections?: AofSections): Promise<boolean> {
+  async load({ aof: found, twin }: ChosenAof, sections?: AofSections): Promise<boolean> {
     const { config, directory, log } = this.deps;
     const isReadOnly = !config.bool('appendonly');
-    const mayFail = directory.use.setting === 'no';
+    const { setting } = directory.use;
+    // A change of `rename-command`, `databases` or `cluster-enabled` can make past commands invalid.
+    const mayFail = setting === 'no' || (setting !== 'yes' && twin !== null);
     const deps = { ...loadDependencies(this.deps, this.store, true, mayFail), isReadOnly, sections };
     const began = performance.now();
     const loaded = await (isReadOnly ? this.#loadUnlocked(found, deps) : this.#loadOwn(deps));

@@ -167,10 +167,12 @@ export class AppendOnlyFile {
 
   /** Called when a save to `dbfilename` begins. */
   beginSave(): AofAtSave {
-    const { config, native } = this.#deps;
+    const { config, directory, native } = this.#deps;
+    const place = placeOf(config);
     this.#lastSave = new AofAtSave(
-      placeOf(config),
+      place,
       this.hasBase && !this.#store.displaced ? native.aof : null,
+      directory.isAofOfAnother(place),
     );
     return this.#lastSave;
   }

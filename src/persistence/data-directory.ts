@@ -16,11 +16,12 @@ import { directorySyncSteps } from '../base/sync-directory.js';
 import { replaceSteps } from '../base/text-file.js';
 import type { Config } from '../config/config.js';
 import { openAddon } from '../native/addon.js';
-import type { ReplicationFields, SaveFailure } from '../native/rdb.js';
+import type { SaveFailure } from '../native/rdb.js';
 import { type AofUse, keepsAof } from './choice/aof-setting.js';
 import { chooseDataFile, type DataFile, haveSameData } from './choice/choose.js';
 import {
   aofDirectory,
+  aofName,
   type FoundAof,
   findAof,
   findSnapshot,
@@ -28,6 +29,7 @@ import {
   manifestPath,
   markOfSnapshot,
   type Place,
+  pairedSnapshots,
   placeOf,
   readAtStart,
   readRecord,
@@ -35,6 +37,7 @@ import {
   recordPath,
   snapshotPath,
 } from './choice/facts.js';
+import type { RdbHeader } from './choice/rdb-header.js';
 import { covers, formatRecord, type Line, matchingLines, NO_AOF, retired } from './choice/record.js';
 import { unixTime } from './effects.js';
 import { createLike } from './file-access.js';
@@ -54,10 +57,14 @@ export type Coverage =
   /** An fsync has failed. Only a new base restores it. */
   | 'damaged';
 
-export type ChosenFile =
-  | { readonly file: 'snapshot' }
-  /** `position`: the replication position of its data, if the snapshot shows it. */
-  | { readonly file: 'aof'; readonly aof: FoundAof; readonly position: ReplicationFields | null };
+export type ChosenFile = { readonly file: 'snapshot' } | ChosenAof;
+
+export interface ChosenAof {
+  readonly file: 'aof';
+  readonly aof: FoundAof;
+  /** The header of the snapshot, if that has the same data. */
+  readonly twin: RdbHeader | null;
+}
 
 export class DataDirectory {
   /** The snapshots that this process has installed. */
@@ -65,6 +72,12 @@ export class DataDirectory {
   #newest: DataFile = 'snapshot';
   /** The file that a guess has passed over, until it is safe from being replaced. */
   #unloaded: { readonly place: Place; readonly file: DataFile } | null = null;
+  /** The directories whose AOF this server has chosen from or written. */
+  readonly #ownDirs = new Set<string>();
+  /** The directory whose AOF another server had at the start. */
+  #sharedDir: string | null = null;
+  /** The AOF was there, and not as an implied one. */
+  #isAdopted = false;
 
   readonly #firstName: string;
 
@@ -90,15 +103,17 @@ export class DataDirectory {
       place,
       () => [readRecord(place), findSnapshot(place), findAof(place)] as const,
     );
-    const aof = found && { ...found, isLocked: this.#isAofOfAnother(place) };
+    const aof = found && { ...found, isLocked: this.isAofOfAnother(place) };
     const choice = chooseDataFile({ snapshot, aof, record, setting: this.use.setting, vouched });
     if (choice.kind === 'ambiguous') throw ambiguity(place);
     this.#newest = choice.file;
+    this.#isAdopted = aof !== null && (record === null ? choice.file === 'aof' : !record.isImplied);
+    if (aof?.isLocked) this.#sharedDir = place.dir;
+    else this.#ownDirs.add(place.dir);
     if (choice.kind === 'guessed') this.passOver(choice.file === 'aof' ? 'snapshot' : 'aof');
     if (choice.file === 'snapshot' || aof === null) return { file: 'snapshot' };
     // Release 0.9.0 also calls the AOF on while a replica's lags behind a full sync.
-    const hasPosition = snapshot?.isSalted && haveSameData(snapshot, aof);
-    return { file: 'aof', aof, position: hasPosition ? snapshot.position : null };
+    return { file: 'aof', aof, twin: snapshot?.isSalted && haveSameData(snapshot, aof) ? snapshot : null };
   }
 
   /** The start loads the other file, although this one may have data that it lacks. */
@@ -142,6 +157,7 @@ export class DataDirectory {
     let lines: Line[];
     try {
       this.#keepUnloaded();
+      this.#takeOver(place);
       lines = [
         overtaken === null ? covers(markOfSnapshot(snapshotPath(place))) : retired(markOfAof(overtaken)),
       ];
@@ -169,6 +185,22 @@ export class DataDirectory {
     } catch (error) {
       this.log.warning(`Can't remove the record ${recordName(place)}: ${strerror(error)}`);
     }
+  }
+
+  /** Also after that server has stopped, because this one never had its data. */
+  isAofOfAnother(place: Place): boolean {
+    if (this.holdsAof(place.dir)) return false;
+    return place.dir === this.#sharedDir || openAddon().isLocked(aofDirectory(place), place.appendfilename);
+  }
+
+  /** Keeps an AOF that this server has never seen, as after a change of `dir`, and frees its snapshots from it. */
+  #takeOver(place: Place): void {
+    if (this.#ownDirs.has(place.dir)) return;
+    if (findAof(place)?.isUnused === false) keepUnloaded(place.dir, pathsOf(place, 'aof'), this.log);
+    for (const dbfilename of pairedSnapshots(place).filter((name) => name !== place.dbfilename))
+      rmSync(toPath(recordPath({ ...place, dbfilename })), { force: true });
+    this.#ownDirs.add(place.dir);
+    if (place.dir === this.#sharedDir) this.#sharedDir = null;
   }
 
   /** Returns false if it has removed the record instead. */
@@ -226,25 +258,20 @@ export class DataDirectory {
 
   /** A server that has started without an AOF leaves that to the AOF's owner. */
   #isImplied(place: Place): boolean {
-    return keepsAof(this.use.setting) ? this.use.followsSnapshot : (readRecord(place)?.isImplied ?? false);
+    if (!keepsAof(this.use.setting)) return readRecord(place)?.isImplied ?? false;
+    return this.use.followsSnapshot && !this.#isAdopted;
   }
 
-  #isAofOfAnother(place: Place): boolean {
-    return !this.holdsAof(place.dir) && openAddon().isLocked(aofDirectory(place), place.appendfilename);
-  }
-
-  /** False for the AOF of a running server, or of another account. */
+  /** False for the AOF of another server, or of another account. */
   #isRecordOurs(place: Place): boolean {
     const directory = aofDirectory(place);
-    return this.holdsAof(place.dir) || (!isForbidden(directory) && !this.#isAofOfAnother(place));
+    return this.holdsAof(place.dir) || (!isForbidden(directory) && !this.isAofOfAnother(place));
   }
 
   #keepUnloaded(): void {
     if (this.#unloaded === null) return;
     const { place, file } = this.#unloaded;
-    const paths =
-      file === 'aof' ? [manifestPath(place), ...(findAof(place)?.paths ?? [])] : [snapshotPath(place)];
-    keepUnloaded(place.dir, paths, this.log);
+    keepUnloaded(place.dir, pathsOf(place, file), this.log);
     this.#unloaded = null;
   }
 }
@@ -291,7 +318,11 @@ function* syncLast(paths: readonly string[]): FileSteps<boolean> {
 }
 
 function nameOf(place: Place, file: DataFile): string {
-  return file === 'aof' ? `${place.appenddirname}/${place.appendfilename}*` : place.dbfilename;
+  return file === 'aof' ? `${aofName(place)}*` : place.dbfilename;
+}
+
+function pathsOf(place: Place, file: DataFile): string[] {
+  return file === 'aof' ? [manifestPath(place), ...(findAof(place)?.paths ?? [])] : [snapshotPath(place)];
 }
 
 function ambiguity(place: Place): ServerError {

@@ -21,7 +21,7 @@ export async function loadFile(
   sections: AofSections | undefined,
 ): Promise<void> {
   const { aof, cluster, config, node, rdb, replication } = server;
-  const isFromAof = chosen.file === 'aof' && (await aof.start.load(chosen.aof, sections));
+  const isFromAof = chosen.file === 'aof' && (await aof.start.load(chosen, sections));
   if (server.ended) return;
   if (!isFromAof) {
     cluster?.configureReplica();
@@ -30,10 +30,10 @@ export async function loadFile(
     const isPlaceholder = config.bool('appendonly') && sizeOf(rdb.path.toString('latin1')) === 0;
     if (!isPlaceholder) await rdb.loader.restore();
     replication.restored();
-  } else if (chosen.position !== null && !node?.isControlled) {
+  } else if (chosen.twin?.position && !node?.isControlled) {
     cluster?.configureReplica();
     replication.restoring();
-    replication.restored(chosen.position);
+    replication.restored(chosen.twin.position);
   }
   if (!server.ended && sections === undefined) await aof.start.open();
 }

@@ -5,6 +5,7 @@ import {
   findAof,
   namesInAofDirectory,
   type Place,
+  pairedSnapshots,
   placeOf,
   readAtStart,
   readRecord,
@@ -69,11 +70,10 @@ function chooseAofName(place: Place, setting: AofSetting, kind: ServerKind): str
   const usual = find(USUAL_AOF);
   const isUsualGiven = setting === 'yes' && (kind !== 'embedded' || usual !== null);
   if (usual === null) return isUsualGiven || dbfilename === USUAL_SNAPSHOT ? USUAL_AOF : own;
-  const others = names.flatMap((name) => {
-    const other =
-      name.startsWith(`${USUAL_AOF}.`) && /^\.(.+)\.order$/s.exec(name.slice(USUAL_AOF.length))?.[1];
-    return (other && readRecord({ ...place, appendfilename: USUAL_AOF, dbfilename: other })) || [];
-  });
+  const usualPlace = { ...place, appendfilename: USUAL_AOF };
+  const others = pairedSnapshots(usualPlace).flatMap(
+    (other) => readRecord({ ...usualPlace, dbfilename: other }) ?? [],
+  );
   if (others.some(({ isImplied }) => isImplied)) return own;
   if (isUsualGiven || (setting === 'implied' && kind !== 'embedded')) return USUAL_AOF;
   if (others.length > 0) return own;

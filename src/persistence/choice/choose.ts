@@ -16,6 +16,8 @@ export interface SnapshotFacts {
   readonly hasData: boolean;
   /** Its writer keeps records. */
   readonly isSalted: boolean;
+  /** Its writer shares the directory, but not the AOF. */
+  readonly isOfNeighbour: boolean;
   readonly aofAtSave: AofAtSave | null;
   /** By its header, rounded down; 0 if unknown. */
   readonly began: number;
@@ -61,9 +63,17 @@ export function chooseDataFile(facts: Facts): Choice {
   if (line !== undefined) return { kind: 'certain', file: line.kind === 'covers' ? 'aof' : 'snapshot' };
   const file = guess(facts, aof);
   if (file === null) return { kind: 'ambiguous' };
-  const isOtherNeedless = file === 'aof' ? !snapshot?.hasData || haveSameData(snapshot, aof) : aof.isUnused;
+  const isOtherNeedless = file === 'aof' ? snapshot === null || addsNothing(snapshot, aof) : aof.isUnused;
   return { kind: isOtherNeedless ? 'certain' : 'guessed', file };
 }
+
+/** An empty snapshot that is later than the AOF may stand for deletions. */
+function addsNothing(snapshot: SnapshotFacts, aof: AofFacts): boolean {
+  return snapshot.hasData ? haveSameData(snapshot, aof) : aof.isUnused || newer(snapshot, aof) !== 'snapshot';
+}
+
+const newer = (snapshot: SnapshotFacts, aof: AofFacts): DataFile | null =>
+  newerByContents(snapshot, aof) ?? newerByTimes(snapshot, aof);
 
 /** Whether the AOF was on when the snapshot began, and has not changed since. */
 export const haveSameData = ({ aofAtSave }: SnapshotFacts, aof: AofFacts): boolean =>
@@ -76,9 +86,10 @@ function guess({ snapshot, record, setting, vouched }: Facts, aof: AofFacts): Da
   if (setting === 'no' || (setting === 'none' && !isVoid)) return 'snapshot';
   if (aof.isDamaged || !snapshot?.hasData) return 'aof';
   if (aof.isUnused) return 'snapshot';
-  if (!isVoid) return null;
+  if (snapshot.isOfNeighbour && setting === 'yes') return 'aof';
+  if (!isVoid && !snapshot.isOfNeighbour) return null;
   const usual = setting === 'yes' || setting === 'implied' ? 'aof' : 'snapshot';
-  return newerByContents(snapshot, aof) ?? newerByTimes(snapshot, aof) ?? usual;
+  return newer(snapshot, aof) ?? usual;
 }
 
 function newerByContents({ aofAtSave, mark }: SnapshotFacts, aof: AofFacts): DataFile | null {

@@ -46,6 +46,8 @@ export const placeOf = (config: Config): Place => ({
 export const snapshotPath = ({ dir, dbfilename }: Place): string => joinPath(dir, dbfilename);
 export const aofDirectory = ({ dir, appenddirname }: Place): string => joinPath(dir, appenddirname);
 export const inAofDirectory = (place: Place, name: string): string => joinPath(aofDirectory(place), name);
+export const aofName = ({ appenddirname, appendfilename }: Place): string =>
+  `${appenddirname}/${appendfilename}`;
 export const manifestPath = (place: Place): string =>
   inAofDirectory(place, `${place.appendfilename}.manifest`);
 
@@ -84,6 +86,14 @@ const writtenAt = (paths: readonly string[]): number =>
 export const namesInAofDirectory = (place: Place): string[] =>
   ifReadable(() => readdirSync(toPath(aofDirectory(place)), 'latin1')) ?? [];
 
+/** The values of `dbfilename` that records pair with the AOF. */
+export function pairedSnapshots(place: Place): string[] {
+  const [prefix, suffix] = [`${place.appendfilename}.`, '.order'];
+  return namesInAofDirectory(place)
+    .filter((name) => name.startsWith(prefix) && name.endsWith(suffix))
+    .map((name) => name.slice(prefix.length, -suffix.length));
+}
+
 /** A forbidden record has no lines. */
 export function readRecord(place: Place): OrderRecord | null {
   const text = probe(() => readTextFile(recordPath(place)));
@@ -99,7 +109,11 @@ export function findSnapshot(place: Place): (SnapshotFacts & RdbHeader) | null {
   const path = snapshotPath(place);
   const mark = markOfSnapshot(path);
   if (mark === NO_SNAPSHOT) return null;
-  return { ...readRdbHeader(path), mark, hasData: holdsData(path), written: writtenAt([path]) };
+  const header = readRdbHeader(path);
+  const name = header.aofName ?? aofName(place);
+  const isOfNeighbour =
+    name === '' || (name !== aofName(place) && statOf(joinPath(place.dir, `${name}.manifest`)) !== null);
+  return { ...header, mark, isOfNeighbour, hasData: holdsData(path), written: writtenAt([path]) };
 }
 
 export function findAof(place: Place): FoundAof | null {

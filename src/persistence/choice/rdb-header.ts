@@ -16,17 +16,21 @@ export interface RdbHeader {
   readonly began: number;
   readonly isSalted: boolean;
   readonly aofAtSave: AofAtSave | null;
+  /** The AOF of its writer, relative to `dir`. Empty if another server had that. Null if unknown. */
+  readonly aofName: string | null;
   readonly position: ReplicationFields | null;
 }
 
 const SALT = 'kvasir-salt';
 const AOF = 'kvasir-aof';
+const AOF_NAME = 'kvasir-aof-name';
 
 /** The salt gives each snapshot a mark of its own, even two of the same data and second. */
-export function headerFields({ wasOn, seal, baseSeal }: AofAtSave): HeaderField[] {
+export function headerFields({ wasOn, seal, baseSeal }: AofAtSave, aofName: string): HeaderField[] {
   return [
     { name: SALT, value: randomBytes(8).toString('base64url') },
     { name: AOF, value: `${wasOn ? 'yes' : 'no'} ${seal} ${baseSeal}` },
+    { name: AOF_NAME, value: aofName },
   ];
 }
 
@@ -41,6 +45,7 @@ export function readRdbHeader(path: string): RdbHeader {
     began: Number(fields.get('ctime')) || 0,
     isSalted: fields.has(SALT),
     aofAtSave: state === undefined ? null : { wasOn: state === 'yes', seal, baseSeal },
+    aofName: fields.get(AOF_NAME) ?? null,
     position: replicationId === undefined ? null : { replicationId, replicationOffset, streamDb },
   };
 }

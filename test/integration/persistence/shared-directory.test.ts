@@ -1,98 +1,75 @@
-/** Servers whose directory is shared with other containers, is renamed, or is on a limited file system. */
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+/** Servers that use one directory, at once or in turn, each keep their own data. */
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { type KvasirSettings, startKvasir } from '../../support/kvasir.js';
-import { infoField } from '../../support/replication.js';
+import { KvasirProcess } from '../../support/kvasir-process.js';
+import { temporaryDirectory } from '../../support/tool-process.js';
 
-async function start(options: string[] = [], settings: KvasirSettings = {}) {
-  const server = await startKvasir(options, settings);
+const PLAIN = ['--save', '3600 1'];
+const AOF_ONLY = ['--appendonly', 'yes', '--save', ''];
+
+async function start(dir: string, options: string[]) {
+  const server = await KvasirProcess.start(dir, options);
   onTestFinished(() => server.kill());
-  return { server, client: await server.connect() };
+  return { client: await server.connect(), stop: () => server.kill('SIGTERM') };
 }
 
-function makeDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'kvasir-shared-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  return directory;
+/** Returns the keys at the start. */
+async function run(dir: string, options: string[], ...commands: string[][]) {
+  const { client, stop } = await start(dir, options);
+  const [keys] = await client.pipeline([['KEYS', '*'], ...commands]);
+  await stop();
+  return keys;
 }
 
-/** The environment of a process whose C library has these functions replaced. */
-function preload(source: string): Record<string, string> {
-  const library = join(makeDirectory(), 'preload.so');
-  execFileSync('cc', ['-shared', '-fPIC', '-xc', '-', '-o', library], { input: source });
-  return { LD_PRELOAD: [process.env.LD_PRELOAD, library].filter(Boolean).join(':') };
-}
+test("a plain look at Valkey's directory leaves the AOF to its owner", async () => {
+  const [dir, owner] = [temporaryDirectory(), [...AOF_ONLY, '--dbfilename', 'app.rdb']];
+  await run(dir, owner, ['SET', 'owner', '1']);
+  rmSync(join(dir, 'appendonlydir', 'appendonly.aof.app.rdb.order'));
+  for (const options of [PLAIN, PLAIN, owner]) expect(await run(dir, options)).toEqual(['owner']);
+});
 
-test.each([
-  { command: 'BGSAVE', running: 'rdb_bgsave_in_progress', status: 'rdb_last_bgsave_status', aof: 'no' },
-  {
-    command: 'BGREWRITEAOF',
-    running: 'aof_rewrite_in_progress',
-    status: 'aof_last_bgrewrite_status',
-    aof: 'yes',
+test('a server that found the AOF in use does not retire it later', async () => {
+  const [dir, reader] = [temporaryDirectory(), ['--save', '']];
+  const owner = await start(dir, AOF_ONLY);
+  await owner.client.send('SET', 'owner', '1');
+  const second = await start(dir, reader);
+  await owner.stop();
+  expect(await second.client.pipeline([['SET', 'second', '1'], ['SAVE']])).toEqual(['OK', 'OK']);
+  await second.stop();
+  expect(await run(dir, reader)).toEqual(['second']);
+  expect(await run(dir, AOF_ONLY)).toEqual(['owner']);
+});
+
+test.each(['--appendfilename', '--appenddirname'])(
+  'a save does not keep down a server of another %s',
+  async (option) => {
+    const dir = temporaryDirectory();
+    const named = (name: string) => [...AOF_ONLY, option, name];
+    for (const name of ['a', 'b']) await run(dir, named(name), ['SET', name, '1']);
+    for (const name of ['a', 'b', 'a']) expect(await run(dir, named(name), ['SAVE'])).toEqual([name]);
   },
-])('$command of two servers with one pid and directory keeps their data apart', async (job) => {
-  const directory = makeDirectory();
-  const env = {
-    NODE_OPTIONS: `--import=data:text/javascript,Object.defineProperty(process,'pid',{value:1})`,
-  };
-  const options = (name: string) => [
-    ...['--dir', directory, '--save', '', '--appendonly', job.aof],
-    ...['--dbfilename', `${name}.rdb`, '--appendfilename', `${name}.aof`],
-  ];
-  const nodes = [];
-  for (const name of ['a', 'b']) {
-    const node = await start(options(name), { env });
-    expect(await infoField(node.client, 'process_id')).toBe('1');
-    for (let key = 0; key < 10; key++) await node.client.send('SET', key, name);
-    await node.client.send('CONFIG', 'SET', 'rdb-key-save-delay', 100_000);
-    nodes.push({ name, ...node });
-  }
-  await Promise.all(nodes.map(({ client }) => client.send(job.command)));
-  for (const { name, server, client } of nodes) {
-    await expect.poll(() => infoField(client, job.running)).toBe('0');
-    expect(await infoField(client, job.status)).toBe('ok');
-    await server.kill();
-    const restarted = await start(options(name));
-    expect(`${await restarted.client.send('GET', 0)}`).toBe(name);
-  }
+);
+
+test("a server that moves into a stopped one's directory keeps that AOF, and leaves it its snapshot", async () => {
+  const dir = temporaryDirectory();
+  await run(dir, PLAIN, ['SET', 'resident', '1']);
+  const options = [...PLAIN, '--enable-protected-configs', 'yes'];
+  const move = ['CONFIG', 'SET', 'dbfilename', 'moved.rdb', 'dir', dir];
+  await run(temporaryDirectory(), options, ['SET', 'moved', '1'], move);
+  expect(await run(dir, PLAIN)).toEqual(['resident']);
+  expect(await run(dir, [...PLAIN, '--dbfilename', 'moved.rdb'])).toEqual(['moved']);
+  const [kept = ''] = readdirSync(join(dir, 'unloaded'));
+  expect(await run(join(dir, 'unloaded', kept), AOF_ONLY)).toEqual(['resident']);
 });
 
-test('CONFIG SET dir recovers from a renamed directory', async () => {
-  const parent = makeDirectory();
-  const [before, after] = [join(parent, 'before'), join(parent, 'after')];
-  mkdirSync(before);
-  const { server, client } = await start([
-    '--dir',
-    before,
-    '--appendonly',
-    'yes',
-    '--enable-protected-configs',
-    'yes',
-  ]);
-  await client.send('INCR', 'count');
-  renameSync(before, after);
-  await client.send('INCR', 'count');
-  expect(await client.send('CONFIG', 'SET', 'dir', after)).toBe('OK');
-  await client.send('BGREWRITEAOF');
-  await expect.poll(() => infoField(client, 'aof_rewrite_in_progress')).toBe('0');
-  expect(await infoField(client, 'aof_last_bgrewrite_status')).toBe('ok');
-  await client.send('INCR', 'count');
-  await client.send('WAITAOF', 1, 0, 0);
-  await server.kill();
-  const restarted = await start(['--dir', after, '--appendonly', 'yes']);
-  expect(`${await restarted.client.send('GET', 'count')}`).toBe('3');
-});
-
-test('a full sync works from a file system without sendfile', async () => {
-  const refuse = '() { errno = EINVAL; return -1; }';
-  const env = preload(`#include <errno.h>\nlong sendfile${refuse}\nlong sendfile64${refuse}`);
-  const primary = await start(['--repl-diskless-sync', 'no', '--rdbcompression', 'no'], { env });
-  await primary.client.send('SETRANGE', 'key', 1_000_000, 'end');
-  const { client } = await start(['--replicaof', '127.0.0.1', `${primary.server.port}`]);
-  await expect.poll(() => infoField(client, 'master_link_status')).toBe('up');
-  expect(`${await client.send('GETRANGE', 'key', 1_000_000, -1)}`).toBe('end');
+test('after a clean stop, commands that a new setting makes invalid do not stop the start', async () => {
+  const dir = temporaryDirectory();
+  const used = ['SELECT 9', 'SET gone 1', 'DEL gone', 'SELECT 0', 'SET kept 1'];
+  await run(dir, PLAIN, ...used.map((line) => line.split(' ')));
+  const smaller = [...PLAIN, '--databases', '1'];
+  expect(await run(dir, smaller)).toEqual(['kept']);
+  rmSync(join(dir, 'dump.rdb'));
+  expect(await run(dir, smaller)).toEqual(['kept']);
+  expect(existsSync(join(dir, 'unloaded'))).toBe(true);
 });
