@@ -211,11 +211,12 @@ export class AofStore {
     this.#manifestRoot = this.#root;
     try {
       const found = this.files.readManifest();
-      // The files that were loaded with the AOF off need their manifest before others join them.
-      if (found.isEmpty && isSameDirectory && this.#directory.newest === 'aof') {
-        this.#manifest = found;
+      // Files need a manifest before others join or replace them.
+      if (found.isEmpty) {
+        const wasLoaded = isSameDirectory && this.#directory.newest === 'aof';
+        if (wasLoaded) this.#manifest = found;
         this.upgrade();
-        this.recoverManifest();
+        if (wasLoaded) this.recoverManifest();
       }
       if (found.isEmpty || found.format() === this.#manifest.format()) return;
       this.#manifest = found;

@@ -19,6 +19,7 @@ import { RetainedMemory } from './retained-memory.js';
 import { digestOf, Scripts } from './scripts.js';
 
 const LEVELS: readonly LogLevel[] = ['debug', 'verbose', 'notice', 'warning'];
+const TO_AOF = 1;
 const MAX_LOG_BYTES = 64 * 1024;
 const HEAP_FULL =
   '-OOM the JavaScript heap is full, or an array is too long. FUNCTION DELETE or FUNCTION FLUSH frees the variables of libraries.\r\n';
@@ -49,7 +50,9 @@ export class Programs {
     const calls: ScriptCalls = {
       call: native.scripts.bytesCaller(),
       setResp: (version) => native.scripts.setResp(version),
-      replicateTo: (targets) => native.scripts.replicateTo(targets),
+      // An AOF that was not asked for must have all that the snapshots have, because a start prefers it.
+      replicateTo: (targets) =>
+        native.scripts.replicateTo(deps.config.presets.has('appendonly') ? targets | TO_AOF : targets),
       log: (level, message) =>
         log.write(LEVELS[level]!, Buffer.from(message.slice(0, MAX_LOG_BYTES), 'latin1')),
       hasRoom: this.execution.hasRoom,

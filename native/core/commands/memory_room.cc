@@ -98,7 +98,8 @@ size_t memory_room(const Call& call, size_t request_bytes) {
   const bool is_guarded =
       is_limited_by_container_alone(call.core) && call.execution.origin == Origin::kClient;
   if (!is_guarded && !has_memory_ceiling(call.core, call.execution)) return SIZE_MAX;
-  const size_t room = is_guarded ? spare_memory(call.core) / 2 : server_room(call);
+  const size_t room =
+      is_guarded ? std::max(spare_memory(call.core) / 2, kMinWorkingMemory) : server_room(call);
   // Like any other admitted write, it may always store about what it was sent. The rest of a transaction runs
   // even if its first write is refused, so there it may store any ordinary document.
   const size_t factor = call.execution.depth == 0 ? 3 : 10;

@@ -66,6 +66,12 @@ test.skipIf(SANITIZED)('refuses one command that would build more than the limit
   expect(resident(server)).toBeLessThan(LIMIT);
 });
 
+test.skipIf(SANITIZED)('takes some data in a container that leaves nothing to spare', async () => {
+  const { client } = await start(temporaryDirectory(), 80 << 20);
+  expect(await client.send('SETRANGE', 'padded', 1 << 20, 'x')).toBe((1 << 20) + 1);
+  expect((await fill(client)) * VALUE.length).toBeGreaterThan(8 << 20);
+});
+
 test.skipIf(SANITIZED)("applies all of a primary's writes", async () => {
   const primary = createServer({ 'repl-diskless-sync-delay': 0 });
   onTestFinished(() => primary.close());

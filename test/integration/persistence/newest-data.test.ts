@@ -172,7 +172,22 @@ test('an AOF of a single file is loaded by a reader, and in place of an unused A
   for (let i = 0; i < 2; i++) expect(await run(dir, IMPLIED)).toBe('new');
 });
 
+test('a retired AOF of a single file does not come back beside an unused one', async () => {
+  const dir = temporaryDirectory();
+  writeFileSync(join(dir, 'appendonly.aof'), '*3\r\n$3\r\nSET\r\n$5\r\norder\r\n$3\r\nold\r\n');
+  await run(dir, OFF, ['SET other 1', 'SAVE', 'FLUSHALL']);
+  for (let i = 0; i < 2; i++) expect(await run(dir, IMPLIED)).toBe(null);
+});
+
 describe('kvasir-server with save points', () => {
+  test('keeps the writes that a script takes out of the AOF, as its snapshot does', async () => {
+    const dir = temporaryDirectory();
+    const { server, client } = await startPlain(dir);
+    await client.send('EVAL', "server.set_repl(server.REPL_NONE) server.call('SET', 'order', 'new')", 0);
+    await server.kill('SIGTERM');
+    expect(await (await startPlain(dir)).client.send('GET', 'order')).toBe('new');
+  });
+
   test('keeps its writes through a crash', async () => {
     const dir = temporaryDirectory();
     const { server, client } = await startPlain(dir);

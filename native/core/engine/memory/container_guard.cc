@@ -15,6 +15,8 @@ constexpr size_t kLimitPerSaveReserve = 10;
 bool ContainerGuard::is_full() {
   if (!is_limited_by_container_alone(core_)) return false;
   const size_t used = used_memory();
+  // In a small container, the margin for the program's code leaves nothing to spare from the start.
+  if (used < kMinWorkingMemory) return false;
   if (used >= max_used_ || core_.mono_us >= valid_until_us_) measure(used);
   return used >= max_used_;
 }
