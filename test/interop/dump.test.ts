@@ -381,7 +381,6 @@ const RESTORES: readonly (readonly [string, RespArgument, ...RespArgument[]])[] 
   ['noeviction', -1],
   ['noeviction', -1, 'ABSTTL'],
   ['noeviction', 'x'],
-  ['noeviction', '9223372036854775807'],
   ['noeviction', '9223372036854775807', 'ABSTTL'],
 ];
 

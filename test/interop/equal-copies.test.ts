@@ -129,9 +129,9 @@ async function contents(client: RespClient) {
         reads.push(`ECHO ${field}`, `HGET ${key} ${field}`, `HPEXPIRETIME ${key} FIELDS 1 ${field}`);
     } else reads.push(READERS[type]!.replace('@', key));
     // Ignore a consumer's times and the layout of a stream's nodes, because no command can reproduce them on
-    // a copy.
+    // a copy. A lag follows from the other fields, and Valkey 9.1.2 counts trimmed entries in it.
     values[key] = String(await client.pipeline(reads.map((line) => line.split(' ')))).replace(
-      /(seen-time|active-time|radix-tree-\w+),-?\d+/g,
+      /(seen-time|active-time|radix-tree-\w+|lag),-?\d+/g,
       '$1',
     );
   }
