@@ -209,14 +209,15 @@ export function accessOf(
   // Treat empty values as absent: scripts pass -a "$PASSWORD" and --user "$USERNAME" even if the variables
   // are empty.
   const user = options.user || undefined;
-  const password = options.password ?? variables.map(readSecret).find(Boolean);
+  const password =
+    options.password === undefined ? variables.map(readSecret).find(Boolean) : fromUtf8(options.password);
   if (user !== undefined && password === undefined)
     throw new ToolError(
       `--${prefix}user needs --${prefix}password${side && variables[0] ? ` or ${variables[0]}` : ''}`,
     );
   return {
     user: user === undefined ? null : fromUtf8(user),
-    password: password === undefined || (password === '' && user === undefined) ? null : fromUtf8(password),
+    password: password === undefined || (password === '' && user === undefined) ? null : password,
     timeoutMs: options.timeout,
     tls: options.tls ? tlsSettings(options, options.host) : null,
   };

@@ -66,7 +66,7 @@ export function inContainer(start: ServerStart): ServerStart {
 /** Latin1 bytes; empty if it is not set. */
 function secretOf(name: string): string {
   try {
-    return fromUtf8(readSecret(name) ?? '');
+    return readSecret(name) ?? '';
   } catch (error) {
     throw error instanceof ToolError ? new ConfigError(fromUtf8(error.message)) : error;
   }
@@ -102,10 +102,16 @@ function applyPassword({ config, acl }: ServerSetup, password: string, options: 
   if (!isArgument) config.assign('requirepass', password);
 }
 
-/** Spaces separate the passwords of a rotation. */
+/** In the variable, spaces separate the passwords of a rotation. */
 function applyBusPassword(config: Config, passwords: string): void {
-  if (passwords !== '' && !config.wasLoaded('cluster-bus-password'))
-    config.derive('cluster-bus-password', ...passwords.split(/[ \r\n]+/));
+  if (passwords === '' || config.wasLoaded('cluster-bus-password')) return;
+  const file = process.env.KVASIR_BUS_PASSWORD_FILE;
+  if (file && passwords.includes(' '))
+    throw new ConfigError(
+      `${fromUtf8(file)}, which KVASIR_BUS_PASSWORD_FILE names, has spaces, so each of its words would admit a node. ` +
+        'Use a password without spaces.',
+    );
+  config.derive('cluster-bus-password', ...passwords.split(/[ \r\n]+/));
 }
 
 /**

@@ -1,14 +1,17 @@
 /** Passwords in the environment. `KVASIR_X_FILE` names a file with the value of `KVASIR_X`, as for Docker's secrets. */
-import { fromUtf8, toUtf8, trimBytes } from '../base/bytes.js';
+import { fromUtf8, trimBytes } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
 import { readTextFile } from '../base/text-file.js';
 import { ToolError } from '../client/errors.js';
 
-/** Undefined if it is unset or empty. @throws ToolError */
+/** Latin1 bytes; undefined if it is unset or empty. @throws ToolError */
 export function readSecret(name: string): string | undefined {
   const value = process.env[name] || undefined;
   const file = name.startsWith('KVASIR_') ? process.env[`${name}_FILE`] : undefined;
-  if (!file) return value;
+  // Node has replaced the bytes that are not UTF-8, so many passwords would have become the same.
+  if (value?.includes('\ufffd'))
+    throw new ToolError(`${name} is not UTF-8. Convert it, or give the password in a file.`);
+  if (!file) return value && fromUtf8(value);
   if (value !== undefined) throw new ToolError(`Set only one of ${name} and ${name}_FILE.`);
   let secret: string;
   try {
@@ -16,7 +19,7 @@ export function readSecret(name: string): string | undefined {
   } catch (error) {
     throw new ToolError(`Cannot read ${file}, which ${name}_FILE names: ${strerror(error)}`);
   }
-  if (secret.trim() === '' || /[\r\n]/.test(secret))
+  if (trimBytes(secret, ' \t') === '' || /[\r\n]/.test(secret))
     throw new ToolError(`${file}, which ${name}_FILE names, must have one line with the password.`);
-  return toUtf8(secret);
+  return secret;
 }
