@@ -77,6 +77,11 @@ export function isAcceptable({ hostname, nodename, clientIpv4, clientIpv6 }: Ann
   );
 }
 
+/** Without the prefix that an IPv6 socket gives an IPv4 address. */
+export function plainIp(address = ''): string {
+  return address.replace(/^::ffff:/i, '');
+}
+
 export function isLoopback(ip: string): boolean {
   return /^(::1$|(::ffff:)?127\.\d)/.test(ip);
 }

@@ -88,6 +88,11 @@ export class BusSockets<Link extends BusLink = BusLink> {
   }
 
   #accept(id: number): void {
+    const { native } = this.#host;
+    if (native.refusesAccount(id)) {
+      native.close(id);
+      return;
+    }
     const socket = new BusSocket(this.#host, this.#config.bool('tls-cluster'));
     const serve = () =>
       this.#serve(this.#links.accepted(socket.remoteAddress, socket.localAddress, socket), socket, null);

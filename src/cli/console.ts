@@ -8,9 +8,10 @@ import { dial } from '../client/connection.js';
 import { ToolError } from '../client/errors.js';
 import { CommandTable } from '../commands/registry.js';
 import { HttpError } from '../http/errors.js';
+import { openAddon } from '../native/addon.js';
+import { endsOf } from '../native/tcp-ends.js';
 import { type AccessOptions, addTlsOptions, endpointOf, parseServer } from './access.js';
 import { runTool } from './exit-code.js';
-import { isFromOwnAccount } from './own-account.js';
 import type { Terminal } from './server.js';
 
 /**
@@ -39,10 +40,18 @@ export function addConsoleCommand(program: Command, terminal: Terminal): void {
 }
 
 /** The server may take the certificate in place of a password, and every account can reach a loopback port. */
-function admitOwnAccount(): (request: IncomingMessage) => void {
+function admitOwnAccount({ err }: Terminal): (request: IncomingMessage) => void {
   const admitted = new WeakSet<Socket>();
+  let hasWarned = false;
   return ({ socket }) => {
-    if (!admitted.has(socket) && !isFromOwnAccount(socket))
+    if (admitted.has(socket)) return;
+    const account = openAddon().accountOfPeer(endsOf(socket));
+    if (account === 'unknown' && !hasWarned)
+      err(
+        'The kernel does not tell which account a connection comes from, so every local account can use this console.\n',
+      );
+    hasWarned ||= account === 'unknown';
+    if (account === 'other')
       throw new HttpError(
         403,
         'This console uses a client certificate, so it serves only the account that started it.',
@@ -71,7 +80,7 @@ async function serveConsole(target: string, options: ConsoleOptions, terminal: T
     allowedHosts: () => [],
     commands: new CommandTable(),
     readOnlyReason: () => (options.allowWrites ? null : READ_ONLY),
-    ...(options.cert !== undefined && { admit: admitOwnAccount() }),
+    ...(options.cert !== undefined && { admit: admitOwnAccount(terminal) }),
     logError: (message) => terminal.err(`${message}\n`),
   });
   const listener = await service.listen({ host: HOST, port }).catch((error) => {

@@ -30,6 +30,8 @@ export interface InstanceSpec {
   readonly listen: ListenOptions;
   /** As in StartOptions. */
   readonly restPort?: number | undefined;
+  /** As in ServerHost. */
+  readonly restToken: string;
   /** The base directory for relative paths. */
   readonly cwd: string;
   /**
@@ -77,6 +79,7 @@ export class LocalInstance implements Instance {
   /** Undefined while the server is constructed. */
   readonly #replica: ReplicaWatch | undefined;
   readonly #listen: ListenOptions;
+  readonly #restToken: string;
   readonly #startOptions: StartOptions;
   #warnings: string[] = [];
   #endpoint: Endpoint | undefined;
@@ -90,6 +93,7 @@ export class LocalInstance implements Instance {
       this.#warnings = [...this.#warnings, text.trim()].slice(-QUOTED_WARNINGS);
     };
     this.#listen = spec.listen;
+    this.#restToken = spec.restToken;
     this.#startOptions = {
       ephemeralPort: applyListenOptions(setup, spec),
       restPort: spec.restPort,
@@ -98,6 +102,7 @@ export class LocalInstance implements Instance {
     const watchReplica = (): void => this.#replica?.update();
     this.#server = new Server(setup, {
       ownsThread,
+      restToken: spec.restToken,
       onTurn: () => this.#kit.clock.follow(),
       onRoleChange: watchReplica,
       onReplicationChange: watchReplica,
@@ -106,6 +111,7 @@ export class LocalInstance implements Instance {
         return false;
       },
     });
+    if (!setup.given.has('bind') && spec.listen.host === undefined) serveOwnAccountOnly(this.#server);
     const isTransient = !setup.usesFiles || this.#startOptions.ephemeralPort === true;
     this.#replica = new ReplicaWatch(this.#server, isTransient, onReplicaState);
     this.#kit = new Kit(this.#server);
@@ -143,7 +149,7 @@ export class LocalInstance implements Instance {
     return {
       address: { host, port, path: this.#listen.path ?? path },
       url: formatUrl({ host, port, path }, config.int('tls-port')),
-      rest: describeRest(config, host),
+      rest: describeRest(config, host, this.#restToken),
     };
   }
 
@@ -192,6 +198,14 @@ export class LocalInstance implements Instance {
   }
 }
 
+/** The application has not chosen who may reach the port, and may not even know of it. */
+function serveOwnAccountOnly({ config, native }: Server): void {
+  native.reactor.serveOwnAccountOnly(true);
+  config.onChange((names) => {
+    if (names.includes('bind')) native.reactor.serveOwnAccountOnly(false);
+  });
+}
+
 /** Runs `action` if the process exits before `operation` settles, or is already running its 'exit' listeners. */
 function onExitDuring(operation: Promise<unknown>, action: () => void): void {
   if ('_exiting' in process && process._exiting) action();
@@ -217,11 +231,10 @@ function hostInUrl(host: string): string {
   return reachable.includes(':') ? `[${reachable}]` : reachable;
 }
 
-function describeRest(config: Config, host: string): RestEndpoint | undefined {
+function describeRest(config: Config, host: string, ownToken: string): RestEndpoint | undefined {
   const port = config.int('rest-port');
   if (port === 0) return undefined;
-  // Without a password any token is right, but the client needs one.
-  const password = config.str('requirepass') || 'none';
+  const password = config.str('requirepass') || ownToken;
   return {
     url: `${config.bool('rest-tls') ? 'https' : 'http'}://${hostInUrl(host)}:${port}`,
     token: password.includes(':') ? `default:${password}` : password,

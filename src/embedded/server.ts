@@ -92,6 +92,7 @@ export class EmbeddedServer extends EventEmitter<{
   /** Where the last run listened. */
   #lastListen: ListenOptions = {};
   #lastRestPort = 0;
+  readonly #restToken = randomBytes(24).toString('hex');
   /** The scratch directory of a run that crashed on request, with the files for a restart. */
   #remains: string | undefined;
 
@@ -138,7 +139,7 @@ export class EmbeddedServer extends EventEmitter<{
   }
 
   /**
-   * For @upstash/redis: `new Redis(server.rest)`. The token is for the `password` that the server started with.
+   * For @upstash/redis: `new Redis(server.rest)`. The token is the `password` that the server started with, or a random one.
    * @throws unless the server is listening with the option `rest` or `rest-port`.
    */
   get rest(): RestEndpoint {
@@ -355,6 +356,7 @@ export class EmbeddedServer extends EventEmitter<{
       lines: this.#lines,
       listen,
       restPort: this.#servesRest ? restPort : undefined,
+      restToken: this.#restToken,
       cwd: process.cwd(),
       scratch,
       resumes,

@@ -1,7 +1,7 @@
 /** The connections of `failover-sentinel-port`. They never reach the core, so they have no way to the data. */
 import { createServer as createTcpServer, isIPv6, type Socket } from 'node:net';
 import { createServer, type Server } from 'node:tls';
-import { isLoopback } from '../base/announced.js';
+import { isLoopback, plainIp } from '../base/announced.js';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import { freeDescriptors } from '../base/open-files.js';
@@ -30,8 +30,6 @@ export interface SentinelPortDependencies extends SentinelHost {
   isProtected(): boolean;
   tls(): PeerTls | null;
 }
-
-const plainIp = (address: string | undefined): string => (address ?? '').replace(/^::ffff:/, '');
 
 function hangUp(client: Socket, lastBytes: string): void {
   client.resume().end(lastBytes);

@@ -9,6 +9,8 @@ export interface BusBinding {
   connect(address: string, port: Int, source: string): number;
   /** Sets the options of a connection that was just made. Returns its remote and its local IP address, or '' for each. */
   prepare(id: number): string[];
+  /** As ReactorBinding.refusesAccount, for a connection that was just accepted. */
+  refusesAccount(id: number): boolean;
   /** Starts TLS on such a connection. Both ends must have a trusted certificate. False: TLS is not configured. */
   secure(id: number, inbound: boolean): boolean;
   /** Limits the output that the kernel takes without sending it; 0: the default. */

@@ -3,7 +3,20 @@ import type { Int, Uint64, Utf8 } from './types.js';
 
 export type ThreadKind = 'main' | 'background';
 
+/** The addresses of a connection. */
+export interface TcpEnds {
+  peerIp: string;
+  peerPort: Int;
+  localIp: string;
+  localPort: Int;
+}
+
+/** @cpp PeerAccount */
+export type PeerAccount = 'own' | 'other' | 'unknown';
+
 export interface ProcessBinding {
+  /** See native/core/net/sockets/peer_account.h. */
+  accountOfPeer(ends: TcpEnds): PeerAccount;
   /** For sd_notify and syslog. A leading `@` selects the abstract namespace. False if it was not delivered. */
   unixDatagramSend(address: Utf8, message: Utf8): boolean;
   /** Sets both limits of RLIMIT_NOFILE. Returns '' or the text of errno. */

@@ -1,4 +1,5 @@
 /** Listeners, connections and the core's periodic work. */
+import type { TcpEnds } from './process.js';
 import type { ClientId, Int } from './types.js';
 
 export interface ListenResult {
@@ -47,6 +48,10 @@ export interface ReactorBinding {
   ): ListenResult;
   listenUnix(path: string, mode: Int, group: string, backlog: Int): ListenResult;
   closeListeners(kind: ListenerKind): void;
+  /** Makes protected mode also refuse the TCP connections of this host's other accounts. */
+  serveOwnAccountOnly(on: boolean): void;
+  /** Whether it refuses a connection of one of Node's listeners for that reason. */
+  refusesAccount(ends: TcpEnds): boolean;
   /** Ends the connections to a former target. Without a target, a new one waits for up to `patienceMs`. */
   leadPortTo(tls: boolean, patienceMs: number, target?: PrimaryPortTarget): void;
   /** Closes the connections from this IP address that wait in a blocking command. Returns their number. */

@@ -12,6 +12,8 @@ export interface ServerHost {
   readonly ownsProcess?: true;
   /** It runs as `kvasir container`. */
   readonly inContainer?: boolean;
+  /** Admits a caller of `rest-port` in protected mode. */
+  readonly restToken?: string;
   /** Absolute path of the program, latin1 bytes. */
   readonly executable?: string;
   readonly supervised?: ServerContext['supervised'];

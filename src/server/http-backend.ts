@@ -15,6 +15,7 @@ import type { Backend } from '../http/backend.js';
 import { HttpError } from '../http/errors.js';
 import { isForwarded } from '../http/request.js';
 import { checkDescriptor } from '../native/descriptors.js';
+import { endsOf } from '../native/tcp-ends.js';
 import type { Tls } from './tls.js';
 
 export type HttpDependencies = ServerContext & { readonly tls: Tls; readonly loading: boolean };
@@ -99,6 +100,11 @@ function admit(
       'DENIED Protected mode allows only loopback connections, and no proxy. Set a password for the default user.',
     );
   }
+  if (noPassword && server.native.reactor.refusesAccount(endsOf(socket)))
+    throw new HttpError(
+      403,
+      'DENIED Without a password, this embedded server serves only the account that runs it.',
+    );
   if (config.choice('tls-auth-clients') !== 'yes') return;
   if (socket instanceof TLSSocket) {
     // Node calls a resumed TLS 1.3 session authorized even if it never had a certificate.

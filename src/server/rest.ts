@@ -30,15 +30,18 @@ export async function startRest(
     readonly ended: boolean;
     readonly boundary: ErrorBoundary;
   },
-  isStandalone: boolean,
+  ownToken: string | undefined,
 ): Promise<() => void> {
   const { config, log, tls } = server;
   const secure = config.bool('rest-tls');
   if (secure && tls.ensureLoaded() !== undefined)
     throw new ServerError('ERR_KVASIR_CONFIG', 'Failed to configure TLS. Check logs for more info.');
   const backend = createBackend(server, 'rest-tls');
+  const isProtected = () => config.bool('protected-mode') && !backend.needsPassword();
   const router = new RestRouter({
     ...backend,
+    isProtected,
+    ownToken,
     hasUser: (name) => server.acl.get(name) !== undefined,
     state: () => (server.ended ? 'ended' : server.serving ? 'serving' : 'loading'),
     target: () => targetOf(server),
@@ -68,9 +71,9 @@ export async function startRest(
     if (names.includes('bind')) listeners.rebind();
   });
   log.notice(`Commands over ${secure ? 'HTTPS' : 'HTTP'} at port ${port}`);
-  if (isStandalone && server.acl.get(DEFAULT_USER)?.isOpen)
+  if (ownToken === undefined && server.acl.get(DEFAULT_USER)?.isOpen)
     log.warning(
-      'WARNING: rest-port accepts any token, because the default user has no password. A proxy on this host can open it to the network. Set requirepass.',
+      `WARNING: rest-port ${isProtected() ? 'refuses commands' : 'accepts any token'}, because the default user has no password. Set requirepass.`,
     );
   return stop;
 }

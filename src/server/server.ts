@@ -303,7 +303,7 @@ export class Server implements ServerContext {
       const isTlsOnly = !ephemeralPort && config.int('port') === 0 && config.int('tls-port') !== 0;
       if (isTlsOnly && !config.wasLoaded('rest-tls')) config.derive('rest-tls', 'yes');
       this.#httpServices.push(
-        import('./rest.js').then(({ startRest }) => startRest(this, this.#host.ownsProcess === true)),
+        import('./rest.js').then(({ startRest }) => startRest(this, this.#host.restToken)),
       );
     }
     const started = Promise.all(this.#httpServices);

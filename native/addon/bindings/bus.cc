@@ -38,6 +38,10 @@ std::vector<std::string> BusBinding::prepare(int64_t id) {
   return {ip(peer_of(fd)), ip(local_of(fd))};
 }
 
+bool BusBinding::refuses_account(int64_t id) {
+  return reactor.connections().refuses_account(bus_network(kept).descriptor(id));
+}
+
 bool BusBinding::secure(int64_t id, bool inbound) {
   BusNetwork& network = bus_network(kept);
   std::unique_ptr<Transport> transport = kept.tls.for_bus(network.descriptor(id), inbound);

@@ -21,6 +21,7 @@
 #include "engine/persistence/aof_loader.h"
 #include "engine/scripting/rehearsal.h"
 #include "net/reactor.h"
+#include "net/sockets/peer_account.h"
 #include "persist/aof/aof_lock.h"
 #include "persist/rdb/rdb_check.h"
 

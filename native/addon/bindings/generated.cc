@@ -1110,6 +1110,16 @@ ListenerKind from_js(const Napi::Value& value) {
 }
 
 template <>
+TcpEnds from_js(const Napi::Value& value) {
+  return {
+    get_property<std::string>(value, "peerIp"),
+    get_property<int>(value, "peerPort"),
+    get_property<std::string>(value, "localIp"),
+    get_property<int>(value, "localPort"),
+  };
+}
+
+template <>
 PrimaryPortTarget from_js(const Napi::Value& value) {
   return {
     get_property<std::string>(value, "host"),
@@ -1648,6 +1658,16 @@ Napi::Value to_js(Napi::Env env, const FunctionOutline& value) {
 }
 
 template <>
+Napi::Value to_js(Napi::Env env, const PeerAccount& value) {
+  switch (value) {
+    case PeerAccount::kOwn: return latin1(env, "own");
+    case PeerAccount::kOther: return latin1(env, "other");
+    case PeerAccount::kUnknown: return latin1(env, "unknown");
+  }
+  throw Napi::TypeError::New(env, "invalid PeerAccount");
+}
+
+template <>
 ThreadKind from_js(const Napi::Value& value) {
   const std::string name = latin1_bytes(value);
   if (name == "main") return ThreadKind::kMain;
@@ -1693,6 +1713,7 @@ constexpr Method<BindingContext> kBusBinding[] = {
   {"listen", invoke_method<&BusBinding::listen>},
   {"connect", invoke_method<&BusBinding::connect>},
   {"prepare", invoke_method<&BusBinding::prepare>},
+  {"refusesAccount", invoke_method<&BusBinding::refuses_account>},
   {"secure", invoke_method<&BusBinding::secure>},
   {"limitUnsent", invoke_method<&BusBinding::limit_unsent>},
   {"isPathBroken", invoke_method<&BusBinding::is_path_broken>},
@@ -2007,6 +2028,8 @@ constexpr Method<BindingContext> kReactorBinding[] = {
   {"listenTcp", invoke_method<&ReactorBinding::listen_tcp>},
   {"listenUnix", invoke_method<&ReactorBinding::listen_unix>},
   {"closeListeners", invoke_method<&ReactorBinding::close_listeners>},
+  {"serveOwnAccountOnly", invoke_method<&ReactorBinding::serve_own_account_only>},
+  {"refusesAccount", invoke_method<&ReactorBinding::refuses_account>},
   {"leadPortTo", invoke_method<&ReactorBinding::lead_port_to>},
   {"closeBlockedClientsOf", invoke_method<&ReactorBinding::close_blocked_clients_of>},
   {"dismissSlowReaders", invoke_method<&ReactorBinding::dismiss_slow_readers>},
@@ -2169,6 +2192,7 @@ constexpr Method<ModuleContext> kLuaBinding[] = {
 };
 
 constexpr Method<ModuleContext> kProcessBinding[] = {
+  {"accountOfPeer", invoke_method<&ProcessBinding::account_of_peer>},
   {"unixDatagramSend", invoke_method<&ProcessBinding::unix_datagram_send>},
   {"setOpenFilesLimit", invoke_method<&ProcessBinding::set_open_files_limit>},
   {"setTitle", invoke_method<&ProcessBinding::set_title>},

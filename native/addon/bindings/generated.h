@@ -98,6 +98,7 @@ struct BusBinding : BindingContext {
   Number listen(const std::string& address, int port, int backlog);
   Number connect(const std::string& address, int port, const std::string& source);
   std::vector<std::string> prepare(int64_t id);
+  bool refuses_account(int64_t id);
   bool secure(int64_t id, bool inbound);
   void limit_unsent(int64_t id, int bytes);
   bool is_path_broken(int64_t id);
@@ -641,6 +642,13 @@ struct ListenResult {
   bool address_missing;
 };
 
+struct TcpEnds {
+  std::string peer_ip;
+  int peer_port;
+  std::string local_ip;
+  int local_port;
+};
+
 struct PrimaryPortTarget {
   std::string host;
   int port;
@@ -658,6 +666,8 @@ struct ReactorBinding : BindingContext {
   ListenResult listen_tcp(const std::string& host, int port, int backlog, bool mptcp, int64_t mark, const ListenerKind& kind);
   ListenResult listen_unix(const std::string& path, int mode, const std::string& group, int backlog);
   void close_listeners(const ListenerKind& kind);
+  void serve_own_account_only(bool on);
+  bool refuses_account(const TcpEnds& ends);
   void lead_port_to(bool tls, int64_t patience_ms, const std::optional<PrimaryPortTarget>& target);
   Number close_blocked_clients_of(const std::string& ip);
   bool dismiss_slow_readers();
@@ -983,6 +993,7 @@ struct LuaBinding : ModuleContext {
 enum class ThreadKind : uint8_t { kMain, kBackground };
 
 struct ProcessBinding : ModuleContext {
+  PeerAccount account_of_peer(const TcpEnds& ends);
   bool unix_datagram_send(const Utf8& address, const Utf8& message);
   std::string set_open_files_limit(uint64_t limit);
   bool set_title(const std::string& title);

@@ -63,6 +63,11 @@ struct TitleBuffer {
 
 }  // namespace
 
+PeerAccount ProcessBinding::account_of_peer(const TcpEnds& ends) {
+  return kvasir::account_of_peer({.ip = ends.peer_ip, .port = ends.peer_port, .path = {}},
+                                 {.ip = ends.local_ip, .port = ends.local_port, .path = {}});
+}
+
 bool ProcessBinding::unix_datagram_send(const Utf8& address, const Utf8& message) {
   const std::string& path = address.text;
   const std::string& data = message.text;

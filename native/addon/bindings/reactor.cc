@@ -63,6 +63,13 @@ PrimaryPortClients ReactorBinding::primary_port_clients() {
 
 int ReactorBinding::reserve_port() { return kept.reserved_port.take(); }
 
+void ReactorBinding::serve_own_account_only(bool on) { reactor.connections().serve_own_account_only(on); }
+
+bool ReactorBinding::refuses_account(const TcpEnds& ends) {
+  return reactor.connections().refuses_account({.ip = ends.peer_ip, .port = ends.peer_port, .path = {}},
+                                               {.ip = ends.local_ip, .port = ends.local_port, .path = {}});
+}
+
 void ReactorBinding::release_port() { kept.reserved_port.release(); }
 
 int ReactorBinding::connect_local() { return reactor.connections().connect_local(); }

@@ -1,4 +1,5 @@
 /** Decides as which user a request logs in. The server itself checks the password. */
+import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { DEFAULT_USER } from '../../acl/user.js';
@@ -27,6 +28,11 @@ function credentialsOf(token: string, backend: RestBackend): Credentials {
   return { user: DEFAULT_USER, password: token };
 }
 
+/** The comparison of hashes takes a time that tells nothing about the token. */
+function isOwnToken(password: string, { ownToken }: RestBackend): boolean {
+  return ownToken !== undefined && hash('sha256', password) === hash('sha256', ownToken);
+}
+
 /** @throws HttpError */
 export function admitCaller(
   request: IncomingMessage,
@@ -39,8 +45,12 @@ export function admitCaller(
   if (token === undefined) throw new HttpError(401, 'NOAUTH Send the header "Authorization: Bearer TOKEN".');
   const { user, password } = credentialsOf(token, backend);
   const { socket } = request;
+  const isOpen = !backend.needsPassword(user);
+  // A proxy on this host makes every caller look local.
+  if (isOpen && backend.isProtected() && !isOwnToken(password, backend))
+    throw new HttpError(401, 'NOAUTH rest-port needs a password. Set requirepass, or protected-mode no.');
   backend.admit(request, user);
-  if (!backend.needsPassword(user)) {
+  if (isOpen) {
     // Any token is right, so a web page could use an image's URL, or point its own host name at this server.
     if (bearer === undefined)
       throw new HttpError(

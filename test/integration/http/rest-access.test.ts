@@ -4,8 +4,8 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../../support/certificates.js';
-import { freePort } from '../../support/kvasir.js';
-import { startRestServer } from '../../support/rest.js';
+import { freePort, startKvasir } from '../../support/kvasir.js';
+import { restClient, startRestServer } from '../../support/rest.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
 const as = (token: string) => ({ headers: { authorization: token && `Bearer ${token}` } });
@@ -77,13 +77,41 @@ test('protected mode refuses what a local proxy passes on, also to the console',
   const port = await freePort();
   const { server } = await startRestServer({ 'http-port': port });
   const statuses = async (name: string) => [
-    (await fetch(`${server.rest.url}/ping`, { headers: { [name]: 'a', authorization: 'Bearer x' } })).status,
+    (
+      await fetch(`${server.rest.url}/ping`, {
+        headers: { [name]: 'a', authorization: `Bearer ${server.rest.token}` },
+      })
+    ).status,
     (await fetch(`http://127.0.0.1:${port}/metrics`, { headers: { [name]: 'a' } })).status,
   ];
   for (const name of ['forwarded', 'x-forwarded-for', 'x-real-ip'])
     expect(await statuses(name)).toEqual([403, 403]);
   await server.call('CONFIG', 'SET', 'protected-mode', 'no');
   expect(await statuses('forwarded')).toEqual([200, 200]);
+});
+
+test('without a password, only the token that an embedded server has made up is right', async () => {
+  const { server, send } = await startRestServer({ user: ['open on nopass +@all', 'app on >pw +@all'] });
+  const other = await startRestServer();
+  for (const token of ['none', 'open:any', other.server.rest.token])
+    expect(await send('/ping', undefined, as(token))).toEqual([401, error('needs a password')]);
+  for (const token of [server.rest.token, 'app:pw'])
+    expect(await send('/ping', undefined, as(token))).toEqual([200, { result: 'PONG' }]);
+  await server.call('CONFIG', 'SET', 'protected-mode', 'no');
+  expect(await send('/ping', undefined, as('any'))).toEqual([200, { result: 'PONG' }]);
+});
+
+test('a standalone server without a password starts, and refuses commands until it has one', async () => {
+  const port = await freePort();
+  const server = await startKvasir(['--rest-port', `${port}`]);
+  onTestFinished(() => server.kill());
+  const send = restClient({ url: `http://127.0.0.1:${port}`, token: 'secret' });
+  expect(server.log).toContain('rest-port refuses commands');
+  expect(await send('/')).toEqual([200, { result: 'OK' }]);
+  for (const headers of [{}, { 'x-forwarded-for': '192.0.2.1' }])
+    expect(await send('/ping', undefined, { headers })).toEqual([401, error('Set requirepass')]);
+  await (await server.connect()).send('CONFIG', 'SET', 'requirepass', 'secret');
+  expect(await send('/ping')).toEqual([200, { result: 'PONG' }]);
 });
 
 const host = Object.values(networkInterfaces())

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { createCluster, createGroup, createServer } from 'kvasir';
+import { createCluster, createGroup, createServer, type RestEndpoint } from 'kvasir';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePort, startKvasir } from '../../support/kvasir.js';
 import { restClient, startRestServer, upstash } from '../../support/rest.js';
@@ -11,8 +11,8 @@ import { temporaryDirectory } from '../../support/tool-process.js';
 
 const MB = 2 ** 20;
 const error = (part: string) => ({ error: expect.stringContaining(part) });
-const raw = (path: string, more = '') =>
-  `GET ${path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer x\r\n${more}\r\n`;
+const raw = ({ token }: RestEndpoint, path: string, more = '') =>
+  `GET ${path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer ${token}\r\n${more}\r\n`;
 
 function open(url: string) {
   const socket = connect(Number(new URL(url).port), '127.0.0.1').on('error', () => {});
@@ -43,7 +43,7 @@ test('bytes and long numbers pass unchanged', async () => {
   expect(await server.call('LRANGE', 'l', 0, -1)).toEqual(['9007199254740993', '1.0', '"2.50\\', '-1e3']);
   const { url } = server.rest;
   const response = await fetch(`${url}/incrby/n/9007199254740993`, {
-    headers: { authorization: 'Bearer x' },
+    headers: { authorization: `Bearer ${server.rest.token}` },
   });
   expect(await response.text()).toBe('{"result":9007199254740993}');
   expect(await send('/get/b', undefined, { headers: { 'upstash-response-format': 'resp2' } })).toEqual([
@@ -80,7 +80,7 @@ test('bad input and commands with state are refused, with the rest of their requ
       error('not available over HTTP'),
     ]);
   expect(await send('/incr/n', undefined, { method: 'OPTIONS' })).toEqual([405, error('methods')]);
-  const head = { method: 'HEAD', headers: { authorization: 'Bearer x' } };
+  const head = { method: 'HEAD', headers: { authorization: `Bearer ${server.rest.token}` } };
   expect((await fetch(`${server.rest.url}/subscribe/c`, head)).status).toBe(400);
   expect(await server.call('DBSIZE')).toBe(0);
 });
@@ -128,7 +128,7 @@ test('concurrent requests get their own replies, also beside one that is too lar
 test('unread replies are limited together, and freed with their connections', async () => {
   const { server, send } = await startRestServer();
   await server.call('SETRANGE', 'large', 15 * MB, 'x');
-  const request = raw('/get/large', 'Upstash-Response-Format: resp2\r\n');
+  const request = raw(server.rest, '/get/large', 'Upstash-Response-Format: resp2\r\n');
   const sockets: Socket[] = [];
   while (sockets.length < 17) {
     const socket = open(server.rest.url);
@@ -148,7 +148,7 @@ test('a blocking command needs a short timeout, delays no other request, and end
   for (const path of ['/blpop/l/0', '/blmpop/31/1/l/left', '/xread/block/0/streams/s/$'])
     expect(await send(path)).toEqual([400, error('30 seconds')]);
   const leaving = open(server.rest.url);
-  leaving.write(raw('/blpop/l/30'));
+  leaving.write(raw(server.rest, '/blpop/l/30'));
   await blocked(1);
   leaving.destroy();
   await blocked(0);
@@ -162,7 +162,7 @@ test('a read does not wait for a paused write that arrived with it', async () =>
   const { server } = await startRestServer();
   const [writer, reader] = [open(server.rest.url), open(server.rest.url)];
   const ask = async (socket: Socket, path: string) => {
-    socket.write(raw(path));
+    socket.write(raw(server.rest, path));
     return `${await once(socket, 'data')}`;
   };
   await Promise.all([ask(writer, '/ping'), ask(reader, '/ping')]);
@@ -187,7 +187,11 @@ test('a shutdown answers subscribers, and requests that the client would repeat'
 test('requests that are sent ahead run in their order', async () => {
   const { server } = await startRestServer();
   const socket = open(server.rest.url);
-  socket.write(raw('/blpop/l/0.05') + raw('/rpush/l/a') + raw('/lpop/l', 'Connection: close\r\n'));
+  socket.write(
+    raw(server.rest, '/blpop/l/0.05') +
+      raw(server.rest, '/rpush/l/a') +
+      raw(server.rest, '/lpop/l', 'Connection: close\r\n'),
+  );
   expect((await text(socket)).match(/(?<="result":)[^}]*/g)).toEqual(['null', '1', '"a"']);
 });
 
@@ -210,7 +214,7 @@ test('subscriptions are server-sent events, and their end is reported', async ()
 
 test('a subscriber that does not read is under client-output-buffer-limit', async () => {
   const { server } = await startRestServer({ 'client-output-buffer-limit': 'pubsub 4mb 0 0' });
-  open(server.rest.url).write(raw('/subscribe/c'));
+  open(server.rest.url).write(raw(server.rest, '/subscribe/c'));
   await expect.poll(() => server.call('PUBLISH', 'c', '')).toBe(1);
   await expect.poll(() => server.call('PUBLISH', 'c', 'x'.repeat(MB))).toBe(0);
 });
@@ -220,6 +224,8 @@ test('a standalone server keeps what it has acknowledged', async () => {
   const server = await startKvasir([
     '--rest-port',
     `${port}`,
+    '--protected-mode',
+    'no',
     '--appendonly',
     'yes',
     '--appendfsync',
@@ -235,7 +241,12 @@ test('a standalone server keeps what it has acknowledged', async () => {
 });
 
 test('a request waits while the data load', async () => {
-  const options = { dir: temporaryDirectory(), 'rest-port': await freePort(), rdbcompression: false };
+  const options = {
+    dir: temporaryDirectory(),
+    'rest-port': await freePort(),
+    rdbcompression: false,
+    password: 'secret',
+  };
   const { server, send } = await startRestServer(options);
   await server.call('EVAL', "for i = 1, 100 do redis.call('set', i, ('x'):rep(1024)) end", 0);
   await server.close({ save: true });

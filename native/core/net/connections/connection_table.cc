@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "net/sockets/address.h"
+#include "net/sockets/peer_account.h"
 #include "state/clients/auth.h"
 #include "state/clients/client_info.h"
 #include "state/clients/client_registry.h"
@@ -227,9 +227,38 @@ bool ConnectionTable::is_protected() const {
   return engine_->core.settings.protected_mode && engine_->core.users.standard().nopass;
 }
 
+bool ConnectionTable::refuses_account(const SocketAddress& peer, const SocketAddress& local) {
+  if (!serves_own_account_only_ || !is_protected()) return false;
+  const PeerAccount account = account_of_peer(peer, local);
+  if (account == PeerAccount::kUnknown && !std::exchange(logged_unknown_account_, true)) {
+    engine_->core.log(
+        LogLevel::kWarning,
+        "WARNING: The kernel does not tell which account a connection comes from, so every local "
+        "account can use this server. Give it a password.");
+  }
+  return account == PeerAccount::kOther;
+}
+
+bool ConnectionTable::refuses_account(int fd) {
+  if (!serves_own_account_only_ || !refuses_account(peer_of(fd), local_of(fd))) return false;
+  // A client that has closed its connection reads no error.
+  if (unread_bytes(fd) > 0 && !std::exchange(logged_other_account_, true)) {
+    engine_->core.log(LogLevel::kWarning,
+                      "Refused the requests of another account, or of a client that had already closed its "
+                      "connection. To admit those, give the server the option password or bind.");
+  }
+  return true;
+}
+
 bool ConnectionTable::refuse_if_protected(Connection& c) {
-  if (!is_protected() || c.peer_is_loopback()) return false;
-  send_refusal(c.socket, kProtectedMode);
+  if (!is_protected() || c.flags.unix_socket) return false;
+  if (!c.peer_is_loopback()) {
+    send_refusal(c.socket, kProtectedMode);
+  } else if (refuses_account(c.socket.fd())) {
+    send_refusal(c.socket, "-" + std::string(kOtherAccountError) + "\r\n");
+  } else {
+    return false;
+  }
   engine_->core.counters.connections_rejected++;
   return true;
 }

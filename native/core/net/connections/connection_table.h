@@ -13,6 +13,7 @@
 #include "net/connections/ended_connections.h"
 #include "net/connections/socket_events.h"
 #include "net/replication/replica_reserve.h"
+#include "net/sockets/address.h"
 #include "net/threads/handshake_pool.h"
 #include "net/turn/turn_state.h"
 
@@ -20,6 +21,11 @@ namespace kvasir {
 
 // The sockets of the last two go to a PrimaryPort (net/group/primary_port.h).
 enum class ListenerKind : uint8_t { kTcp, kTls, kUnix, kFailover, kFailoverTls };
+
+constexpr const char* kOtherAccountError =
+    "DENIED Without a password, this embedded server serves only the account that runs it. Give it the "
+    "option "
+    "password or bind.";
 
 class ConnectionTable {
  public:
@@ -39,6 +45,11 @@ class ConnectionTable {
   Connection* admit(Socket socket, ListenerKind kind, bool loopback);
   // Whether protected mode refuses clients that are not local.
   [[nodiscard]] bool is_protected() const;
+  // Makes protected mode also refuse the TCP connections of this host's other accounts.
+  void serve_own_account_only(bool on) { serves_own_account_only_ = on; }
+  // Whether it refuses this connection for that reason.
+  bool refuses_account(const SocketAddress& peer, const SocketAddress& local);
+  bool refuses_account(int fd);
   // Connects a client of the embedding program through a socket pair. It has no ACL user, so it may run every
   // command. Returns the caller's end, or a negated errno.
   int connect_local();
@@ -128,6 +139,9 @@ class ConnectionTable {
   std::vector<ConnectionHandle> touched_;
   uint64_t first_id_while_busy_ = UINT64_MAX;  // accepted during the running long command
   bool logged_open_files_limit_ = false;
+  bool serves_own_account_only_ = false;
+  bool logged_unknown_account_ = false;
+  bool logged_other_account_ = false;
   EndedConnections ended_{&engine_->core};
   ReplicaReserve reserve_;
   HandshakePool handshakes_{&engine_->core, poller_};

@@ -80,10 +80,17 @@ void PrimaryPort::lead_to(std::optional<PrimaryTarget> target, int64_t patience_
 }
 
 Connection* PrimaryPort::accept(Socket socket, bool loopback) {
-  const bool is_denied = !loopback && connections_.is_protected();
-  if (is_denied || is_full(socket)) {
+  const char* refusal = nullptr;
+  if (!loopback && connections_.is_protected()) {
+    refusal = kPortDenied;
+  } else if (connections_.refuses_account(socket.fd())) {
+    refusal = kOtherAccountError;
+  } else if (is_full(socket)) {
+    refusal = kMaxClientsError;
+  }
+  if (refusal != nullptr) {
     core_.counters.connections_rejected++;
-    refuse(std::move(socket), is_denied ? kPortDenied : kMaxClientsError);
+    refuse(std::move(socket), refusal);
     return nullptr;
   }
   Connection* const served = route({std::move(socket), loopback, mono_us() + patience_us_});
