@@ -85,6 +85,8 @@ async function runSuite(names: string[], options: Options): Promise<void> {
     linkPrograms(programs, resolve('bin/kvasir-server'));
     writeFileSync(join(logs, 'skip'), readSkipLists());
     args.push('--skipfile', join(logs, 'skip'));
+    // The tests change users, and then expect ACL LOAD to bring back those of the file.
+    args.push('--config', 'acl-autosave', 'no');
   }
   const { passed, failures, excluded } = await runUnits(units, options.jobs, {
     programs,

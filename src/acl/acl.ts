@@ -8,17 +8,18 @@
 import { strerror } from '../base/errno.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
-import { readTextFile } from '../base/text-file.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { Config } from '../config/config.js';
+import { COMMAND_LINE } from '../config/file.js';
 import type { CompiledUser } from '../native/acl.js';
 import type { NativeServer } from '../native/addon.js';
 import { type Declaration, type Declared, findConflicts } from './declarations.js';
-import { applyLine, parseAclFile, writeAclFile } from './file.js';
+import { applyLine, parseAclFile } from './file.js';
 import { AclLog, type Refusal } from './log.js';
 import { checkRoleName, Role } from './role.js';
 import { hasSpaces, joinSelectors, RULE_ERRORS } from './rules.js';
 import type { RuleContext } from './selector.js';
+import { StoredUsers, type UsersToStore } from './stored-users.js';
 import { DEFAULT_USER, User } from './user.js';
 
 /** The users in the configuration or the ACL file are invalid, so the server must not start. */
@@ -56,10 +57,11 @@ export class Acl {
   readonly log = new AclLog();
   /** By client ID: the address of the HTTP peer on whose behalf an in-process client acts. */
   readonly origins = new Map<number, string>();
-  /** Called after each change of the default user. */
-  onDefaultUser = (): void => {};
+  /** Each is called after every change of the default user. */
+  readonly onDefaultUser = new Set<() => void>();
   readonly #options: AclOptions;
   readonly #context: RuleContext;
+  readonly #file: StoredUsers;
   #users = new Map<string, User>();
   #roles = new Map<string, Role>();
   /** For each user with roles, the channel rules of the selectors that may subscribe. */
@@ -68,6 +70,7 @@ export class Acl {
   #requirepassWins = false;
   /** The configuration has a `user default` line. */
   #hasDefaultLine = false;
+  #isStarted = false;
   #isLocked = false;
   #hasNodeUser = false;
   /** Removed users that the data plane still has, without rights. */
@@ -76,6 +79,7 @@ export class Acl {
   constructor(options: AclOptions) {
     this.#options = options;
     this.#requirepass = options.config.str('requirepass');
+    this.#file = new StoredUsers(options);
     this.#context = ruleContext(options.config, options.commands, (text) => options.log.warning(text));
     this.#put(this.#withRequirepass(User.standard(this.#context)));
   }
@@ -98,7 +102,7 @@ export class Acl {
   #warnOfStoredPassword(): void {
     const { config, log } = this.#options;
     const hasFile = config.str('aclfile') !== '';
-    if (this.#requirepassWins || !(hasFile || this.#hasDefaultLine)) return;
+    if (this.#requirepassWins || !(hasFile ? !config.bool('acl-autosave') : this.#hasDefaultLine)) return;
     log.warning(
       `A stored 'user default' line overrides requirepass at the next start. Run ${hasFile ? 'ACL SAVE' : 'CONFIG REWRITE'} to keep the new password.`,
     );
@@ -138,8 +142,10 @@ export class Acl {
     const password = config.str('requirepass');
     const user = this.#users.get(DEFAULT_USER)!;
     if (password === '' || user.hasPassword(password)) return;
-    if (this.#requirepassWins) {
-      log.notice("The container's password replaces those of the 'user default' line.");
+    if (this.#requirepassWins || user.isOpen) {
+      if (this.#requirepassWins)
+        log.notice("The container's password replaces those of the 'user default' line.");
+      else log.warning("WARNING: requirepass replaces the nopass of the ACL file's 'user default' line.");
       this.#put(this.#withRequirepass(user.clone()));
       return;
     }
@@ -171,9 +177,30 @@ export class Acl {
       this.#put(user);
     }
     if (this.#opensDespitePassword(users)) throw new AclFatal(NOPASS_CONFLICT);
+    this.#checkEditedPassword(declared);
     if (declared.users.length > 0) this.#reconcileRequirepass();
     const errors = file ? this.load() : null;
     if (errors !== null) throw new AclFatal(`Aborting Valkey startup because of ACL errors: ${errors}`);
+    this.#isStarted = true;
+  }
+
+  /** An edit of `requirepass` must not leave the former password valid. An argument may just be older than the file. @throws AclFatal */
+  #checkEditedPassword({ users }: Declared): void {
+    const line = users.findLast(({ name }) => name === DEFAULT_USER);
+    // An embedded server's option is a source of its own.
+    if (line === undefined || [COMMAND_LINE, 'user'].includes(line.source)) return;
+    const isArgument = this.#options.config.passwordArgument !== null;
+    if (!isArgument && !this.#requirepassWins && this.#hasOtherPasswords && this.#requirepass !== '')
+      throw new AclFatal(
+        `requirepass would have no effect, because the 'user default' line in ${line.source} has other passwords. ` +
+          'Remove requirepass if those are valid. Otherwise replace them with its password, or remove the line.',
+      );
+  }
+
+  /** The default user can log in, but not with `requirepass`. */
+  get #hasOtherPasswords(): boolean {
+    const user = this.#users.get(DEFAULT_USER)!;
+    return user.enabled && user.passwords.length > 0 && !user.hasPassword(this.#requirepass);
   }
 
   /** The last declaration of a name wins. @throws AclFatal */
@@ -322,13 +349,15 @@ export class Acl {
     const file = this.#options.config.str('aclfile');
     let text: string;
     try {
-      text = readTextFile(this.#path(file));
+      text = this.#file.read();
     } catch (error) {
       return `Error loading ACLs, opening file '${file}': ${strerror(error)}`;
     }
     const error = this.replace(text, file);
-    if (error === null && !this.#isDraft) this.#reconcileRequirepass();
-    return error;
+    if (error !== null || this.#isDraft) return error;
+    this.#reconcileRequirepass();
+    this.#file.loaded(text, this.#contents);
+    return null;
   }
 
   /** Replaces all users and roles by those in the text of an ACL file. Returns its errors, or null. */
@@ -336,7 +365,8 @@ export class Acl {
     const parsed = parseAclFile(text, file, this.#context);
     if (typeof parsed === 'string') return parsed;
     const { users, roles } = parsed;
-    if (!this.#isDraft && this.#opensDespitePassword(users)) return NOPASS_CONFLICT;
+    // At a start `requirepass` wins instead, because the server may have saved this file itself.
+    if (this.#isStarted && this.#opensDespitePassword(users)) return NOPASS_CONFLICT;
     if (!users.has(DEFAULT_USER))
       users.set(
         DEFAULT_USER,
@@ -423,10 +453,17 @@ export class Acl {
 
   /** Writes the ACL file. Returns false on failure, and logs the reason. */
   save(): boolean {
-    const path = this.#path(this.#options.config.str('aclfile'));
-    const error = writeAclFile(path, this.fileText());
-    if (error !== null) this.#options.log.warning(error);
-    return error === null;
+    return this.#file.save(this.#contents);
+  }
+
+  /** Follows a change of users or of `requirepass`. */
+  autosave(): void {
+    const { config } = this.#options;
+    if (config.str('aclfile') !== '' && config.bool('acl-autosave')) this.#file.update(this.#contents);
+  }
+
+  get #contents(): UsersToStore {
+    return { lines: this.fileLines(), isDefaultImplied: this.#isDefaultImplied };
   }
 
   /** The text after `user` and `role` on each line of a file. */
@@ -447,7 +484,17 @@ export class Acl {
         .filter(({ name }) => name !== DEFAULT_USER || this.#hasDefaultLine)
         .map((user) => user.describe());
     },
+    omitsPassword: (): boolean => {
+      const isOverridden = this.#hasOtherPasswords && this.#options.config.str('aclfile') === '';
+      return this.#requirepass !== '' && (isOverridden || this.#users.get(DEFAULT_USER)!.isOpen);
+    },
   };
+
+  /** CONFIG REWRITE has succeeded. */
+  configRewritten(): void {
+    if (this.#requirepassWins || this.#options.config.passwordArgument !== null) return;
+    this.#file.nextPassword = this.configLines.omitsPassword() ? '' : this.#requirepass;
+  }
 
   fileText(): string {
     return `${this.fileLines().join('\n')}\n`;
@@ -465,17 +512,13 @@ export class Acl {
     return this.fileLines().map((line) => line.replace(/(?<!^\w+)( \(?)%RW~\*(?= )/g, '$1~*'));
   }
 
-  #path(file: string): string {
-    return this.#options.config.directory.resolve(file);
-  }
-
   #put(user: User): void {
     this.dismiss(user.name);
     this.#users.set(user.name, user);
     const compiled = { ...user.compile(this.#roles), enabled: user.enabled && !this.#isLocked };
     if (user.roles.length > 0 || this.#subscribable.has(user.name)) this.#revokeSubscriptions(user, compiled);
     this.#options.native.acl.setUser(compiled);
-    if (user.name === DEFAULT_USER) this.onDefaultUser();
+    if (user.name === DEFAULT_USER) for (const listener of this.onDefaultUser) listener();
   }
 
   /**

@@ -99,10 +99,10 @@ const FAILURES: Record<ReplaceStep, string> = {
   syncDirectory: 'Syncing ACL directory',
 };
 
-/** Replaces the file atomically. Returns an error message, or null. */
-export function writeAclFile(path: string, text: string): string | null {
+/** Replaces the file atomically. Returns an error message that names the `purpose`, or null. */
+export function writeAclFile(path: string, text: string, purpose = 'ACL SAVE'): string | null {
   const temporary = `${path}.tmp-${process.pid}-${randomBytes(4).toString('hex')}`;
   const access = { secret: hasPasswordHash(text), copyPosixAcl: openAddon().copyPosixAcl };
   const failure = replaceTextFile(path, text, { temporary, exclusive: true, access });
-  return failure && `${FAILURES[failure.step]} for ACL SAVE: ${failure.reason}`;
+  return failure && `${FAILURES[failure.step]} for ${purpose}: ${failure.reason}`;
 }

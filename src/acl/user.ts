@@ -12,7 +12,7 @@ import type { RuleContext, Selector } from './selector.js';
 export const DEFAULT_USER = 'default';
 
 /** Passwords are stored and shown as SHA-256 in hexadecimal. */
-function hashPassword(password: string): string {
+export function hashPassword(password: string): string {
   return createHash('sha256').update(password, 'latin1').digest('hex');
 }
 

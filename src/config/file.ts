@@ -22,7 +22,7 @@ import { quote, splitWords } from './quoting.js';
 import { checkTier } from './tier.js';
 
 const VERSION = '9.1.2';
-const COMMAND_LINE = 'the command line';
+export const COMMAND_LINE = 'the command line';
 const OTHER_DIRECTIVES = ['include', 'loadmodule', 'rename-command', 'user', 'role'];
 
 /** Far above any realistic nesting. It keeps a file that includes itself from overflowing the stack. */

@@ -41,9 +41,11 @@ export interface RewriteOptions {
   users(): Iterable<string>;
   /** The same for `role`. */
   roles?(): Iterable<string>;
+  /** The default user's line replaces `requirepass`. A file that had both would not start. */
+  omitsPassword?(): boolean;
   /** Writes parameters at their default too. */
   force?: boolean;
-  /** Leaves the lines of parameters as they are. */
+  /** Leaves the lines of parameters as they are, except that of `requirepass`. */
   onlyAcl?: boolean;
 }
 
@@ -164,7 +166,13 @@ function rewriteProtection(config: Config, lines: Lines, list: readonly Rewritte
 
 function rewriteAll(config: Config, lines: Lines, options: RewriteOptions): void {
   const { setByModules } = lines;
-  for (const parameter of options.onlyAcl ? [] : parameters) {
+  for (const parameter of options.onlyAcl ? [findParameter('requirepass')!] : parameters) {
+    if (parameter.name === 'requirepass' && options.omitsPassword?.()) {
+      // An included file may have it too.
+      lines.dropBeforeIncludes(parameter.name);
+      lines.rewrite(parameter.name, lines.hasIncludes ? [{ text: 'requirepass ""', force: true }] : []);
+      continue;
+    }
     const rewritten = linesOf(config, parameter);
     if (rewritten === null) continue;
     if (lines.hasIncludes && parameter.name === 'noeviction-databases') {

@@ -146,6 +146,7 @@ function nodeOptions(shared: ServerOptions, busPassword: string | undefined): Se
     // A forming cluster warns that it is down.
     loglevel: shared.logfile === undefined ? 'nothing' : undefined,
     'repl-diskless-sync-delay': 0,
+    'acl-autosave': false,
     primaryauth: shared.requirepass,
     'cluster-bus-password': busPassword,
     ...Object.fromEntries(given),

@@ -150,6 +150,7 @@ export async function createGroup(options: GroupOptions = {}): Promise<EmbeddedG
       new EmbeddedServer({
         // A forming group warns of what it waits for.
         loglevel: shared.logfile === undefined ? 'nothing' : undefined,
+        'acl-autosave': false,
         ...Object.fromEntries(given),
         ...(i > 0 && { 'http-port': 0, 'rest-port': 0, 'failover-port': 0 }),
         'failover-group': name,

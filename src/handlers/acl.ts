@@ -30,8 +30,14 @@ function redactFrom({ server }: CommandCall, args: readonly string[], first: num
   for (let i = first; i < args.length; i++) server.native.commands.redact(i);
 }
 
-function changeUsers({ server, client }: CommandCall, run: AclChange): Reply | Promise<Reply> {
+function applyChange({ server, client }: CommandCall, run: AclChange): Reply | Promise<Reply> {
   return refuseLocalChange({ server, client }) ?? server.users.change(client, run);
+}
+
+function changeUsers(call: CommandCall, run: AclChange): Reply | Promise<Reply> {
+  const reply = applyChange(call, run);
+  if (!(reply instanceof ErrorReply)) call.server.users.autosave();
+  return reply;
 }
 
 /** ACL CAT [category] */
@@ -49,7 +55,6 @@ export function aclCat({ server }: CommandCall, args: string[]): Reply {
 /** ACL SETUSER username [rule ...] */
 export function aclSetuser(call: CommandCall, args: string[]): Reply | Promise<Reply> {
   redactFrom(call, args, 2);
-  call.server.cluster?.busProtection.noteRules(args[2]!, args.slice(3));
   return changeUsers(call, (acl) => acl.set(args[2]!, args.slice(3)));
 }
 
@@ -136,7 +141,7 @@ export function aclUsers({ server }: CommandCall): Reply {
 
 export function aclLoad(call: CommandCall): Reply | Promise<Reply> {
   if (call.server.config.str('aclfile') === '') return NO_FILE;
-  return changeUsers(call, (acl) => acl.load());
+  return applyChange(call, (acl) => acl.load());
 }
 
 export function aclSave({ server }: CommandCall): Reply {

@@ -51,10 +51,12 @@ export function configSetCommand({ server, client }: CommandCall, args: string[]
 
 export function configRewriteCommand({ server }: CommandCall): Reply {
   const { acl, config } = server;
-  // After ACL SETUSER default nopass, a file that still had the password would not start.
-  if (acl.get(DEFAULT_USER)!.isOpen && config.str('requirepass') !== '') config.markDerived('requirepass');
-  else config.retain('requirepass');
-  return configRewrite(config, acl.configLines);
+  const reply = configRewrite(config, acl.configLines);
+  if (reply === OK) {
+    acl.configRewritten();
+    server.users.autosave();
+  }
+  return reply;
 }
 
 export function configResetStatCommand({ server }: CommandCall): Reply {

@@ -2,16 +2,16 @@
 import { type Acl, AclFatal, NODE_USER } from '../acl/acl.js';
 import { differingSubjects, listSubjects } from '../acl/lines.js';
 import { demotes, revokesLogin } from '../acl/revocation.js';
-import { DEFAULT_USER } from '../acl/user.js';
+import { DEFAULT_USER, hashPassword } from '../acl/user.js';
 import type { InfoField } from '../base/info-field.js';
 import type { Log } from '../base/log.js';
 import { ErrorReply, OK, type Reply } from '../base/reply.js';
-import { configuredKeys, hashOf } from '../bus/bus-password.js';
 import type { Config } from '../config/config.js';
 import { rewriteConfig } from '../config/rewrite.js';
 import type { UserLines } from '../controller/metadata/state.js';
 import { USERS_CHANGED } from '../controller/metadata/user-rules.js';
 import type { UsersController, UsersHost } from '../controller/node/users/users-host.js';
+import { configuredKeys } from '../bus/bus-password.js';
 
 const RESERVED = `The user name ${NODE_USER} is reserved while shared-users is on`;
 const PROTECTED =
@@ -40,7 +40,7 @@ const replyOf = (result: ReturnType<AclChange>): Reply =>
 const isDefaultNopass = (acl: Acl): boolean => acl.get(DEFAULT_USER)!.flags.includes('nopass');
 
 /** A password of NODE_USER. AUTH sends it, so it must not reveal the password of the bus. */
-export const nodePassword = (busPassword: string): string => hashOf(`${NODE_USER} ${busPassword}`);
+export const nodePassword = (busPassword: string): string => hashPassword(`${NODE_USER} ${busPassword}`);
 
 export class SharedUsers implements UsersHost {
   readonly #deps: SharedUsersDependencies;
@@ -70,6 +70,7 @@ export class SharedUsers implements UsersHost {
     config.onChange((names) => {
       if (names.includes('shared-users') || names.includes('cluster-bus-password')) this.#updateLogin();
       if (names.includes('requirepass')) acl.followPassword(this.#shared !== null);
+      if (names.includes('requirepass') || names.includes('acl-autosave')) this.autosave();
       if (!config.bool('shared-users')) acl.setLocked(false);
     });
   }
@@ -142,6 +143,11 @@ export class SharedUsers implements UsersHost {
       this.#controller!.edit({ plan, done });
       settleSoon();
     });
+  }
+
+  /** The controller's file has the shared users. */
+  autosave(): void {
+    if (!this.isInUse) this.#deps.acl.autosave();
   }
 
   /** The core checks a command when it arrives, but other changes may come first. Returns whether those have revoked the client. */
@@ -242,7 +248,8 @@ export class SharedUsers implements UsersHost {
   #store(): string | null {
     const { acl, config } = this.#deps;
     if (config.str('aclfile') !== '') return acl.save() ? null : 'ACL SAVE has failed';
-    if (config.file !== null) return rewriteConfig(config, { ...acl.lines, onlyAcl: true });
+    if (config.file !== null)
+      return rewriteConfig(config, { ...acl.configLines, ...acl.lines, onlyAcl: true });
     return this.lines().join('\n') === this.#configured.join('\n') ? null : 'there is no configuration file';
   }
 

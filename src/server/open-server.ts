@@ -34,7 +34,7 @@ export function disableJavaScriptOnceOpen(config: Config, acl: Acl, log: Log): v
     config.assign('js-functions-enabled', 'no');
     log.notice('JavaScript functions are disabled, because remote clients need no password.');
   };
-  acl.onDefaultUser = check;
+  acl.onDefaultUser.add(check);
   config.onChange(check);
   check();
 }

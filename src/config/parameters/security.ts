@@ -13,6 +13,11 @@ export const security = [
     description: 'File of users, for start-up, ACL LOAD and ACL SAVE.',
     flags: IMMUTABLE,
   }),
+  bool('acl-autosave', true, {
+    description:
+      'Write each [change of users](../guides/security.md#saving-and-changing-users) to `aclfile` before its reply.',
+    origin: 'kvasir',
+  }),
   choice('acl-pubsub-default', pubsubDefaults, 'resetchannels', {
     description: 'Channels that a new user may use.',
   }),

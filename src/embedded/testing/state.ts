@@ -85,6 +85,7 @@ export class StateKeeper {
     if (acl.fileText() !== state.acl) {
       const error = acl.replace(state.acl, 'the snapshot');
       if (error !== null) throw refusal(error);
+      server.users.autosave();
     }
     native.testing.unpause();
     setClock();

@@ -1,5 +1,5 @@
 /** useServer(): a server for one test file, tied to the hooks of any test runner. */
-import { invalidArgument } from '../options.js';
+import { checkOptions, invalidArgument } from '../options.js';
 import { EmbeddedServer } from '../server.js';
 import type { Address, ServerOptions } from '../types.js';
 import { delayBeforeHooks, runningNodeRoot, watchBlocks } from './blocks.js';
@@ -21,7 +21,8 @@ export function useServer(hooks: TestHooks, options: ServerOptions = {}): TestSe
     throw invalidArgument(
       "useServer() takes the hooks of the test runner first: the module 'vitest', '@jest/globals' or 'node:test'.",
     );
-  const server = new EmbeddedServer(options).unref();
+  // The `aclfile` is a fixture, which no test may change.
+  const server = new EmbeddedServer({ 'acl-autosave': false, ...checkOptions(options) }).unref();
   const lifetime = new ServerLifetime(server, options);
   // The clock keeps its setting even if this run of the server ends meanwhile.
   const following = options.worker || server.clock.followDate().catch(() => {});

@@ -199,6 +199,7 @@ describe('files', () => {
     const client = await login(server, 'app');
     await run(client, 'SUBSCRIBE n');
     await run(admin, 'ACL SAVE');
+    await run(admin, 'CONFIG SET acl-autosave no');
     await run(admin, 'ACL SETROLE unsaved');
     expect(await run(admin, 'ACL LOAD')).toBe('OK');
     expect(await run(admin, 'ACL LIST')).toEqual(rules);

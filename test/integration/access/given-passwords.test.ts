@@ -1,9 +1,10 @@
 /** A password that was given applies, or the server does not start. */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePort, startKvasir } from '../../support/kvasir.js';
 import { KvasirProcess } from '../../support/kvasir-process.js';
+import { RespClient } from '../../support/resp-client.js';
 import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
 
 const OPEN_LINE = 'user default on nopass ~* &* +@all\n';
@@ -15,12 +16,56 @@ function fileWith(text: string | Buffer): string {
 }
 
 test.each([
-  ['the configuration', () => fileWith(`${OPEN_LINE}requirepass secret\n`)],
-  ['the ACL file', () => fileWith(`aclfile ${fileWith(OPEN_LINE)}\nrequirepass secret\n`)],
-])('nopass in %s beside requirepass stops the start', async (_, config) => {
-  const server = await KvasirProcess.launch(temporaryDirectory(), [], { config: config() });
-  expect(await server.exited).toBe(1);
-  expect(server.log).toMatch(/has nopass, so requirepass would have no effect. Remove that line/);
+  ['nopass', OPEN_LINE, /has nopass, so requirepass would have no effect. Remove that line/],
+  [
+    'another password',
+    'user default on >leaked ~* +@all\n',
+    /requirepass would have no effect.* has other passwords/,
+  ],
+])('a default user with %s beside requirepass stops the start', async (_, line, message) => {
+  for (const text of [line, `include ${fileWith(line)}\n`]) {
+    const config = fileWith(`${text}requirepass secret\n`);
+    const server = await KvasirProcess.launch(temporaryDirectory(), [], { config });
+    expect(await server.exited).toBe(1);
+    expect(server.log).toMatch(message);
+  }
+});
+
+/** The passwords that log in as the default user. */
+async function accepted(server: Pick<KvasirProcess, 'connect'>, ...passwords: string[]): Promise<string[]> {
+  const replies = await (await server.connect()).pipeline(passwords.map((one) => ['AUTH', 'default', one]));
+  return passwords.filter((_, i) => replies[i] === 'OK');
+}
+
+test.each([
+  ['nopass in the ACL file', () => `aclfile ${fileWith(OPEN_LINE)}`, ['secret']],
+  ['a line that has it too', () => 'user default on >secret >other ~* +@all', ['secret', 'other']],
+  ['a default user that is off', () => 'user default off >other', []],
+])('requirepass starts beside %s', async (_, line, passwords) => {
+  const server = await startKvasir([], { config: fileWith(`${line()}\nrequirepass secret\n`) });
+  onTestFinished(() => server.kill());
+  expect(await accepted(server, 'secret', 'other')).toEqual(passwords);
+});
+
+test.each([
+  ['the file', () => 'requirepass old\n'],
+  ['an included file', () => `include ${fileWith('requirepass old\n')}\n`],
+])('CONFIG REWRITE leaves out a requirepass of %s that ACL SETUSER has replaced', async (_, text) => {
+  for (const [rule, passwords] of [
+    ['>new', ['new']],
+    ['nopass', ['old', 'new']],
+  ] as const) {
+    const server = await startKvasir([], { config: fileWith(text()) });
+    onTestFinished(() => server.kill());
+    const commands = [
+      ['AUTH', 'old'],
+      ['ACL', 'SETUSER', 'default', 'resetpass', rule],
+      ['CONFIG', 'REWRITE'],
+    ];
+    expect(await (await server.connect()).pipeline(commands)).toEqual(['OK', 'OK', 'OK']);
+    await server.restart();
+    expect(await accepted(server, 'old', 'new')).toEqual(passwords);
+  }
 });
 
 test('ACL LOAD does not undo requirepass', async () => {
@@ -36,20 +81,6 @@ test('ACL LOAD does not undo requirepass', async () => {
   expect(await (await server.connect()).send('PING')).toMatchObject({
     message: expect.stringMatching(/^NOAUTH/),
   });
-});
-
-test('CONFIG REWRITE after ACL SETUSER default nopass leaves a file that starts', async () => {
-  const config = fileWith('requirepass secret\n');
-  const server = await startKvasir([], { config });
-  onTestFinished(() => server.kill());
-  await (await server.connect()).pipeline([
-    ['AUTH', 'secret'],
-    ['ACL', 'SETUSER', 'default', 'nopass'],
-    ['CONFIG', 'REWRITE'],
-  ]);
-  expect(readFileSync(config, 'utf8')).not.toContain('requirepass');
-  await server.restart();
-  expect(await (await server.connect()).send('PING')).toBe('PONG');
 });
 
 async function container(env: NodeJS.ProcessEnv, command = 'container') {
@@ -96,12 +127,26 @@ test.each([
   ]);
 });
 
+test('KVASIR_PASSWORD_FILE that is not UTF-8 gives its bytes', async () => {
+  const secret = Buffer.from('pässwörd', 'latin1');
+  const env = { KVASIR_PASSWORD_FILE: fileWith(Buffer.concat([secret, Buffer.from('\r\n')])) };
+  const { port, server } = await container(env);
+  await server.printed('Ready to accept connections');
+  const client = await RespClient.connect({ port });
+  onTestFinished(() => client.close());
+  expect(await client.send('AUTH', Buffer.from('p\ufffdssw\ufffdrd'))).not.toBe('OK');
+  expect(await client.send('AUTH', secret)).toBe('OK');
+  expect((await new ToolProcess([...KVASIR, 'cli', '-p', port, 'ping'], env).exited).stdout).toBe('PONG\n');
+});
+
 test.each([
+  [() => ({ KVASIR_PASSWORD: 'p\ufffd' }), 'is not UTF-8'],
+  [() => ({ KVASIR_BUS_PASSWORD_FILE: fileWith('a copper kettle\n') }), 'has spaces'],
   [() => ({ KVASIR_PASSWORD_FILE: fileWith('\n') }), 'must have one line'],
   [() => ({ KVASIR_PASSWORD_FILE: fileWith('a\nb\n') }), 'must have one line'],
   [() => ({ KVASIR_PASSWORD_FILE: join(temporaryDirectory(), 'missing') }), 'No such file'],
   [() => ({ KVASIR_PASSWORD_FILE: fileWith('a'), KVASIR_PASSWORD: 'b' }), 'only one of'],
-])('an unusable KVASIR_PASSWORD_FILE stops the container (%#)', async (env, message) => {
+])('an unusable password stops the container (%#)', async (env, message) => {
   expect(await (await container(env())).server.exited).toMatchObject({
     code: 1,
     stderr: expect.stringContaining(message),
