@@ -1,9 +1,8 @@
-/** Decides which sockets of the bus need a password (bus-password.ts), and closes those that may not use it. */
+/** Runs the handshake (bus-password.ts) on the sockets of the bus, and closes those whose key is no longer offered. */
 
-import { isLoopback } from '../base/announced.js';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
-import { type BusKeys, type ChannelEnds, offersPassword, PasswordChannel } from './bus-password.js';
+import { type ChannelEnds, NO_PASSWORD, PasswordChannel } from './bus-password.js';
 import type { BusSocket } from './bus-socket.js';
 
 const TASK = 'a cluster bus link';
@@ -14,16 +13,17 @@ const MAX_DESTINATIONS = 4096;
 const REFUSAL_LASTS = 5000;
 
 export interface BusAccessRules {
-  keys(): BusKeys;
-  /** Links without a password are accepted only from this host. */
-  isProtected(): boolean;
+  /** In order of preference. */
+  readonly offered: readonly string[];
+  /** Protected mode refuses links from this address that have no password. */
+  shutsOut(ip: string): boolean;
   warn(text: string): void;
 }
 
 export class BusAccess {
-  /** Null for a socket that has no password because this node had none. */
+  /** Null for an outbound socket without a handshake. */
   readonly #channels = new Map<BusSocket, PasswordChannel | null>();
-  /** While passwords are being introduced: the destinations to try without one. */
+  /** The destinations to try without a handshake, which Valkey and a node of 0.9.0 without a password refuse. */
   readonly #withoutPassword = new Set<string>();
   #refusal: { readonly peer: string; readonly at: number } | null = null;
   #warnedAt = Number.NEGATIVE_INFINITY;
@@ -33,22 +33,26 @@ export class BusAccess {
     private readonly boundary: ErrorBoundary,
   ) {}
 
-  /** Returns the function that takes the socket's input. `destination` is null for an inbound socket. */
+  /**
+   * Returns the function that takes the socket's input. `destination` is null for an inbound socket. Without `mayFallBack`,
+   * an outbound one always has a handshake, and its refusal does not count.
+   */
   add(
     socket: BusSocket,
     destination: string | null,
     ends: Omit<ChannelEnds, 'write'>,
+    mayFallBack: boolean,
   ): (chunk: Buffer) => void {
-    const own = this.rules.keys();
     const isInbound = destination === null;
     const peer = destination ?? (socket.remoteAddress || 'an unknown address');
-    const isShutOut = isInbound && this.rules.isProtected() && !isLoopback(peer);
-    const allowsNone = own.allowsNone && !isShutOut;
-    const isPlain = allowsNone && (own.keys.length === 0 || this.#withoutPassword.has(destination ?? ''));
+    const { offered } = this.rules;
+    const isShutOut = isInbound && offered.includes(NO_PASSWORD) && this.rules.shutsOut(peer);
+    const keys = isShutOut ? offered.filter((key) => key !== NO_PASSWORD) : offered;
+    const allowsNone = keys.includes(NO_PASSWORD);
+    const isPlain =
+      !isInbound && mayFallBack && allowsNone && (keys.length === 1 || this.#withoutPassword.has(peer));
     const write = (bytes: Buffer) => socket.write(bytes);
-    const channel = isPlain
-      ? null
-      : new PasswordChannel(isInbound, { ...own, allowsNone }, { ...ends, write });
+    const channel = isPlain ? null : new PasswordChannel(isInbound, keys, { ...ends, write });
     let hasConnected = false;
     this.#channels.set(socket, channel);
     const connected = (): void => {
@@ -57,39 +61,30 @@ export class BusAccess {
     const closed = (): void => {
       this.#channels.delete(socket);
       const wasRefused = channel === null ? socket.bytesRead === 0 : !channel.isEstablished;
-      if (!hasConnected || !wasRefused || (channel === null && own.keys.length === 0)) return;
+      if (isInbound || !mayFallBack || !hasConnected || !wasRefused) return;
       if (this.#withoutPassword.size >= MAX_DESTINATIONS) this.#withoutPassword.clear();
       if (allowsNone && channel !== null) this.#withoutPassword.add(peer);
       else this.#withoutPassword.delete(peer);
       if (!allowsNone && socket.hasEnded)
-        this.#refused(peer, `${peer} does not accept our password for the bus.`);
+        this.refused(peer, `${peer} does not accept our password for the bus.`);
     };
     socket.once('connect', this.boundary.wrap(TASK, 'continue', connected));
     socket.once('close', this.boundary.wrap(TASK, 'continue', closed));
-    if (channel === null) return isInbound ? this.#plainInput(peer, ends.deliver) : ends.deliver;
+    if (channel === null) return ends.deliver;
     return (chunk) => {
       if (channel.receive(chunk)) return;
       socket.destroy();
-      this.#refused(
-        peer,
-        isShutOut
-          ? `Refusing ${peer} on the bus in protected mode. Set requirepass on every node, or protected-mode no.`
-          : `Refusing ${peer} on the bus: it has no password that this node accepts.`,
-      );
-    };
-  }
-
-  /** The bus closes a link that begins with the handshake, but cannot tell why it is invalid. */
-  #plainInput(peer: string, deliver: (bytes: Buffer) => void): (chunk: Buffer) => void {
-    let isFirst = true;
-    return (chunk) => {
-      if (isFirst && offersPassword(chunk))
-        this.#refused(
+      if (isShutOut)
+        this.refused(
+          peer,
+          `Refusing ${peer} on the bus in protected mode. Set requirepass on every node, or protected-mode no.`,
+        );
+      else if (allowsNone && keys.length === 1)
+        this.refused(
           peer,
           `${peer} uses a password on the bus, but this node has none. Give all nodes the same one.`,
         );
-      isFirst = false;
-      deliver(chunk);
+      else this.refused(peer, `Refusing ${peer} on the bus: it has no password that this node accepts.`);
     };
   }
 
@@ -114,17 +109,20 @@ export class BusAccess {
     return this.#channels.get(socket)?.buffered ?? 0;
   }
 
+  /** The key of an established socket. */
+  keyOf(socket: BusSocket): string {
+    return this.#channels.get(socket)?.key ?? NO_PASSWORD;
+  }
+
   enforce(): void {
-    const { keys, allowsNone } = this.rules.keys();
+    const { offered } = this.rules;
     for (const [socket, channel] of this.#channels) {
-      const offered = channel?.isEstablished === false ? channel.own : null;
-      const used = offered?.keys ?? (channel?.key ? [channel.key] : []);
-      const needsNone = offered?.allowsNone ?? used.length === 0;
-      if ((needsNone && !allowsNone) || used.some((key) => !keys.includes(key))) socket.destroy();
+      const used = channel?.isEstablished === false ? channel.keys : [this.keyOf(socket)];
+      if (used.some((key) => !offered.includes(key))) socket.destroy();
     }
   }
 
-  #refused(peer: string, text: string): void {
+  refused(peer: string, text: string): void {
     this.#refusal = { peer, at: monotonicMs() };
     if (monotonicMs() - this.#warnedAt < WARN_EVERY) return;
     this.#warnedAt = monotonicMs();

@@ -1,71 +1,30 @@
 /**
- * The password of the bus (docs/internals/group.md). The two ends of a link prove that they share a password, or that
- * each has one that the other accepts, and then sign all that they send. Messages are not encrypted; that takes `tls-cluster`.
+ * The password of the bus (docs/internals/group.md). The two ends of a link prove that they share a key, and then sign all
+ * that they send. Messages are not encrypted; that takes `tls-cluster`.
  */
-import { createCipheriv, createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
-import type { Config } from '../config/config.js';
+import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 
-/** In `cluster-bus-password`: also accept nodes without a password. */
-const NO_PASSWORD = 'nopass';
 const MAGIC = Buffer.from('KVpw');
 const NONCE = 16;
 const GREETING = MAGIC.length + NONCE;
 const TAG = 16;
-const MAX_PROOFS = 255;
+/** The most keys that a node can offer. */
+export const MAX_KEYS = 255;
 const LENGTH = 4;
 const MAX_RECORD = 64 * 1024;
 
-/** Each end knows only the hash of the other's password, so they must show each other the passwords. */
-export interface Exchange {
-  readonly password: string;
-  readonly expectedHash: string;
-}
+/** The key of a node without a password. It also opens links that have no handshake, such as Valkey's. */
+export const NO_PASSWORD = 'nopass';
 
-export interface BusKeys {
-  /** In order of preference. */
-  readonly keys: readonly string[];
-  /** By key, for the keys that are made of hashes and so prove nothing by themselves. */
-  readonly exchanges?: ReadonlyMap<string, Exchange>;
-  /** Links without a password are allowed. */
-  readonly allowsNone: boolean;
-}
-
-/** The hash by which ACL stores a password. */
-export function hashOf(password: string): string {
-  return createHash('sha256').update(password, 'latin1').digest('hex');
-}
-
-/** Cannot be computed from hashOf(), which ACL LIST shows. As an HMAC's key, a long password would be replaced by that hash. */
-function keyOf(password: string): string {
+/** Cannot be computed from the hash that ACL LIST shows. As an HMAC's key, a long password would be replaced by that hash. */
+export function keyOf(password: string): string {
   return createHmac('sha256', MAGIC).update(password, 'latin1').digest('hex');
 }
 
-/** The keys of a node that knows these passwords, and also accepts those with these hashes. It may show the first password. */
-export function keysOf(passwords: readonly string[], hashes: readonly string[]): Omit<BusKeys, 'allowsNone'> {
-  const known = passwords.map(hashOf);
-  const exchanges = new Map<string, Exchange>();
-  const [password] = passwords;
-  if (password !== undefined)
-    for (const expectedHash of hashes.filter((hash) => !known.includes(hash)))
-      exchanges.set(hashOf([known[0], expectedHash].sort().join()), { password, expectedHash });
-  return { keys: [...new Set(passwords.map(keyOf)), ...exchanges.keys()], exchanges };
-}
-
-export function configuredKeys(config: Config): BusKeys {
-  const words = config.value('cluster-bus-password');
-  const keys = words.filter((word) => word !== NO_PASSWORD).map(keyOf);
-  return { keys, allowsNone: keys.length === 0 || keys.length < words.length };
-}
-
-function sign(key: string | Buffer, ...parts: (string | Buffer)[]): Buffer {
+export function sign(key: string | Buffer, ...parts: (string | Buffer)[]): Buffer {
   const hmac = createHmac('sha256', key);
   for (const part of parts) hmac.update(part);
   return hmac.digest().subarray(0, TAG);
-}
-
-/** Whether the first bytes of an inbound link begin the handshake. */
-export function offersPassword(input: Buffer): boolean {
-  return input.subarray(0, MAGIC.length).equals(MAGIC);
 }
 
 export interface ChannelEnds {
@@ -75,11 +34,11 @@ export interface ChannelEnds {
   established(): void;
 }
 
-type Stage = 'greeting' | 'proof' | 'exchange' | 'signed' | 'plain';
+type Stage = 'greeting' | 'proof' | 'signed' | 'plain';
 
 /** One link. It copies the bytes that it keeps. The end that connects proves first, so that a stranger who connects learns nothing. */
 export class PasswordChannel {
-  /** The key that both ends have; null until then, and on a link without a password. */
+  /** The key that both ends have; null until the link is established. */
   key: string | null = null;
   #stage: Stage = 'greeting';
   readonly #nonce = randomBytes(NONCE);
@@ -93,14 +52,15 @@ export class PasswordChannel {
 
   constructor(
     private readonly isInbound: boolean,
-    readonly own: BusKeys,
+    /** In order of preference. */
+    readonly keys: readonly string[],
     private readonly ends: ChannelEnds,
   ) {
     if (!isInbound) ends.write(Buffer.concat([MAGIC, this.#nonce]));
   }
 
   get isEstablished(): boolean {
-    return this.#stage === 'signed' || this.#stage === 'plain';
+    return this.key !== null;
   }
 
   /** The bytes that wait for the end of the handshake, or for the rest of a record. */
@@ -136,7 +96,6 @@ export class PasswordChannel {
         return this.#readGreeting(input);
       case 'proof':
         return this.#readProofs(input);
-      case 'exchange':
       case 'signed':
         return this.#readRecord(input);
       case 'plain':
@@ -146,9 +105,9 @@ export class PasswordChannel {
 
   #readGreeting(input: Buffer): number | null {
     if (input.length < MAGIC.length) return 0;
-    if (!offersPassword(input)) {
-      if (!this.isInbound || !this.own.allowsNone) return null;
-      this.#establish('plain');
+    if (!input.subarray(0, MAGIC.length).equals(MAGIC)) {
+      if (!this.isInbound || !this.keys.includes(NO_PASSWORD)) return null;
+      this.#establish('plain', NO_PASSWORD);
       return this.#step(input);
     }
     if (input.length < GREETING) return 0;
@@ -156,7 +115,7 @@ export class PasswordChannel {
     this.#nonces = Buffer.concat(this.isInbound ? [theirs, this.#nonce] : [this.#nonce, theirs]);
     this.#stage = 'proof';
     if (this.isInbound) this.ends.write(Buffer.concat([MAGIC, this.#nonce]));
-    else this.#sendProofs(this.own.keys.slice(0, MAX_PROOFS));
+    else this.#sendProofs(this.keys.slice(0, MAX_KEYS));
     return GREETING;
   }
 
@@ -170,47 +129,20 @@ export class PasswordChannel {
     const length = 1 + count * TAG;
     if (input.length < length) return 0;
     const proofs = Array.from({ length: count }, (_, i) => input.subarray(1 + i * TAG, 1 + (i + 1) * TAG));
-    const key = this.own.keys.find((one) => {
+    const key = this.keys.find((one) => {
       const expected = sign(one, `proof ${!this.isInbound}`, this.#nonces);
       return proofs.some((proof) => timingSafeEqual(proof, expected));
     });
     if (key === undefined) return null;
     if (this.isInbound) this.#sendProofs([key]);
-    this.key = key;
     this.#session = sign(key, 'session', this.#nonces);
-    if (this.#exchange === undefined) {
-      this.#establish('signed');
-    } else {
-      this.#stage = 'exchange';
-      if (!this.isInbound) this.#showPassword();
-    }
+    this.#establish('signed', key);
     return length;
   }
 
-  get #exchange(): Exchange | undefined {
-    return this.own.exchanges?.get(this.key!);
-  }
-
-  /** Encrypts or decrypts the password of one end. Each cipher key is used once. */
-  #mask(isInbound: boolean, bytes: Buffer): Buffer {
-    const key = sign(this.#session, `password ${isInbound}`);
-    return createCipheriv('aes-128-ctr', key, Buffer.alloc(16)).update(bytes);
-  }
-
-  #showPassword(): void {
-    this.#sendRecord(this.#mask(this.isInbound, Buffer.from(this.#exchange!.password, 'latin1')));
-  }
-
-  #checkPassword(masked: Buffer): boolean {
-    const password = this.#mask(!this.isInbound, masked).toString('latin1');
-    if (hashOf(password) !== this.#exchange!.expectedHash) return false;
-    if (this.isInbound) this.#showPassword();
-    this.#establish('signed');
-    return true;
-  }
-
-  #establish(stage: Stage): void {
+  #establish(stage: Stage, key: string): void {
     this.#stage = stage;
+    this.key = key;
     for (const bytes of this.#unsent.splice(0)) this.send(bytes);
     this.ends.established();
   }
@@ -231,7 +163,6 @@ export class PasswordChannel {
     const payload = input.subarray(LENGTH, end);
     const expected = sign(this.#session, `${!this.isInbound} ${this.#received++} `, payload);
     if (!timingSafeEqual(expected, input.subarray(end, end + TAG))) return null;
-    if (this.#stage === 'exchange') return this.#checkPassword(payload) ? end + TAG : null;
     return this.ends.deliver(payload) ? end + TAG : 0;
   }
 }

@@ -12,6 +12,8 @@ import { BusListeners } from './bus-listeners.js';
 import { BusSocket, type Route, SocketEvent, type SocketHost } from './bus-socket.js';
 import { attemptConnection } from './connection-attempt.js';
 import { Handshakes } from './handshakes.js';
+import { type BusMember, KeySurvey, Question, type SurveyRules } from './key-survey.js';
+import { KeyedLinks, type LinkRules } from './keyed-links.js';
 import type { BusLink, BusLinks } from './link.js';
 import { MessageArena } from './message-arena.js';
 import type { BacklogState } from './publish-backlog.js';
@@ -28,11 +30,11 @@ const INPUT_BYTES = 256 * 1024;
 /** Every read of this thread's servers goes here. */
 let input: Buffer | undefined;
 
-export class BusSockets<Link extends BusLink = BusLink> {
+export class BusSockets {
   /** flush() resets it. */
   readonly arena = new MessageArena();
   readonly #host: SocketHost;
-  readonly #links: BusLinks<Link>;
+  readonly #links: BusLinks;
   readonly #boundary: ErrorBoundary;
   readonly #settleSoon: () => void;
   readonly #config: Config;
@@ -42,22 +44,31 @@ export class BusSockets<Link extends BusLink = BusLink> {
   readonly #sockets = new Set<BusSocket>();
   readonly #handshakes = new Handshakes();
   readonly #unknown = new UnknownPeers();
-  readonly #outgoing = new SendQueue<Link>();
-  readonly #published: PublishedOutput<Link>;
+  readonly #outgoing = new SendQueue<BusLink>();
+  readonly #published: PublishedOutput<BusLink>;
   /** Messages queued for links that have no socket yet. */
-  readonly #queuedBeforeConnect = new Map<Link, Buffer[]>();
+  readonly #queuedBeforeConnect = new Map<BusLink, Buffer[]>();
   readonly #access: BusAccess;
+  readonly #survey: KeySurvey;
 
   /** `settleSoon` schedules the end of the turn, and is called after an event was reported to the bus. */
   constructor(
-    links: BusLinks<Link>,
+    links: BusLinks,
     settleSoon: () => void,
     { boundary, config, native }: { boundary: ErrorBoundary; config: Config; native: NativeServer },
-    rules: BusAccessRules,
+    rules: BusAccessRules & LinkRules & SurveyRules,
   ) {
     this.#access = new BusAccess(rules, boundary);
     this.#boundary = boundary;
-    this.#links = links;
+    this.#survey = new KeySurvey(rules, this);
+    this.#links = new KeyedLinks(links, this.#survey, rules, {
+      keyOf: (link) => this.#access.keyOf(link.handle as BusSocket),
+      refused: ({ peerIp }) =>
+        this.#access.refused(
+          peerIp,
+          `Refusing ${peerIp} on the bus: it is no member, and has only a former password.`,
+        ),
+    });
     this.#settleSoon = settleSoon;
     this.#config = config;
     this.#routes = new Routes(config);
@@ -102,7 +113,7 @@ export class BusSockets<Link extends BusLink = BusLink> {
     else serve();
   }
 
-  connect(link: Link, host: string, port: number): void {
+  connect(link: BusLink, host: string, port: number): void {
     const guard = (step: () => void) => this.#guard(link, step);
     this.#queuedBeforeConnect.set(link, []);
     guard(() =>
@@ -119,12 +130,12 @@ export class BusSockets<Link extends BusLink = BusLink> {
   }
 
   /** An exception closes the link. The bus reconnects, and gossip repeats the lost information. */
-  #guard<Result>(link: Link, work: () => Result): Result | undefined {
+  #guard<Result>(link: BusLink, work: () => Result): Result | undefined {
     return this.#boundary.run(TASK, () => this.#fail(link, 'internal error'), work);
   }
 
   /** Notifies the bus asynchronously, because the bus may be the caller. */
-  #fail(link: Link, reason: string): void {
+  #fail(link: BusLink, reason: string): void {
     this.close(link);
     setImmediate(
       this.#boundary.wrap(TASK, 'continue', () => {
@@ -135,14 +146,14 @@ export class BusSockets<Link extends BusLink = BusLink> {
     );
   }
 
-  #open(link: Link, route: Route, destination: string): void {
+  #open(link: BusLink, route: Route, destination: string): void {
     const open = () => this.#openSocket(link, route, destination);
     if (this.#config.bool('tls-cluster')) this.#handshakes.add(() => this.#guard(link, open) ?? null);
     else open();
   }
 
   /** Returns null if the link was closed while it waited. */
-  #openSocket(link: Link, route: Route, destination: string): BusSocket | null {
+  #openSocket(link: BusLink, route: Route, destination: string): BusSocket | null {
     const early = this.#queuedBeforeConnect.get(link);
     if (early === undefined) return null;
     this.#queuedBeforeConnect.delete(link);
@@ -157,13 +168,13 @@ export class BusSockets<Link extends BusLink = BusLink> {
     return socket;
   }
 
-  #linkUp(link: Link): void {
+  #linkUp(link: BusLink): void {
     this.#links.linkUp(link);
     this.#settleSoon();
   }
 
   /** `destination` is null for an inbound link. */
-  #serve(link: Link, socket: BusSocket, destination: string | null): void {
+  #serve(link: BusLink, socket: BusSocket, destination: string | null): void {
     const links = this.#links;
     const framer = new Framer(() => link.node !== null);
     this.#sockets.add(socket);
@@ -175,16 +186,22 @@ export class BusSockets<Link extends BusLink = BusLink> {
       return !link.closed;
     };
     const takePublishes = (bytes: Buffer): number => links.receivedPublishes(link, bytes);
-    const receive = this.#access.add(socket, destination, {
-      established: () => link.inbound || this.#linkUp(link),
-      deliver: (bytes) => {
-        if (!framer.push(bytes, takeMessage, takePublishes) && !link.closed) {
-          links.invalidFrame(link);
-          this.#settleSoon();
-        }
-        return !link.closed;
+    const receive = this.#access.add(
+      socket,
+      destination,
+      {
+        established: () => link.inbound || this.#linkUp(link),
+        deliver: (bytes) => {
+          if (!framer.push(bytes, takeMessage, takePublishes) && !link.closed) {
+            links.invalidFrame(link);
+            this.#settleSoon();
+          }
+          return !link.closed;
+        },
       },
-    });
+      // Every node that can answer a question accepts the handshake.
+      !(link instanceof Question),
+    );
     socket.onData = (chunk) => {
       try {
         receive(chunk);
@@ -208,26 +225,26 @@ export class BusSockets<Link extends BusLink = BusLink> {
     );
   }
 
-  send(link: Link, bytes: Buffer): void {
+  send(link: BusLink, bytes: Buffer): void {
     this.#outgoing.add(link, bytes);
   }
 
   /** See BusWorld.sendPublished. */
-  sendPublished(link: Link, bytes: Buffer): void {
+  sendPublished(link: BusLink, bytes: Buffer): void {
     this.#published.queue.add(link, bytes);
   }
 
-  backlog(link: Link): BacklogState | null {
+  backlog(link: BusLink): BacklogState | null {
     return this.#published.backlog(link);
   }
 
   /** See BusWorld.isPathBroken. */
-  isPathBroken(link: Link): boolean {
+  isPathBroken(link: BusLink): boolean {
     return (link.handle as BusSocket | null)?.isPathBroken ?? false;
   }
 
   /** Closes the link instead if its earlier messages exceed cluster-link-sendbuf-limit. */
-  sendWithinLimit(link: Link, bytes: Buffer): void {
+  sendWithinLimit(link: BusLink, bytes: Buffer): void {
     const limit = this.#config.int('cluster-link-sendbuf-limit');
     if (limit > 0 && this.buffered(link) - this.#outgoing.bytesFor(link) > limit)
       this.#fail(link, 'send buffer limit');
@@ -244,15 +261,22 @@ export class BusSockets<Link extends BusLink = BusLink> {
     this.arena.reset();
   }
 
-  readonly #write = (link: Link, bytes: Buffer): void => {
+  readonly #write = (link: BusLink, bytes: Buffer): void => {
     const socket = link.handle as BusSocket | null;
     if (socket === null) this.#queuedBeforeConnect.get(link)?.push(this.arena.keep(bytes));
     else if (!socket.destroyed) this.#access.write(socket, bytes);
   };
 
-  /** Closes the links that the current passwords no longer allow. */
-  enforcePassword(): void {
+  /** Closes the links whose key is no longer offered. */
+  keysChanged(): void {
+    this.#survey.reset();
     this.#access.enforce();
+  }
+
+  /** See KeySurvey. */
+  askForKeys(members: readonly BusMember[]): void {
+    this.#survey.ask(members);
+    if (!this.isFlushed) this.#settleSoon();
   }
 
   /** See BusAccess. */
@@ -260,14 +284,14 @@ export class BusSockets<Link extends BusLink = BusLink> {
     return this.#access.refusedPeer;
   }
 
-  close(link: Link): void {
+  close(link: BusLink): void {
     (link.handle as BusSocket | null)?.destroy();
     this.#queuedBeforeConnect.delete(link);
     this.#published.closed(link);
   }
 
   /** The number of unsent bytes. */
-  buffered(link: Link): number {
+  buffered(link: BusLink): number {
     const socket = link.handle as BusSocket | null;
     let bytes = this.#outgoing.bytesFor(link) + this.#published.bytesFor(link);
     if (socket !== null) bytes += socket.unsentBytes + this.#access.buffered(socket);

@@ -5,7 +5,15 @@ import type { Image } from '../controller/metadata/state.js';
 import type { Envelope } from '../controller/node/messages.js';
 import { isEnvelope } from '../controller/shapes.js';
 import { lightHeader, MODULE_HEADER, writeModuleHeader } from './wire/codec.js';
-import { Field, KVASIR_MODULE, KvasirEvent, LIGHT, LIGHT_HEADER, MessageType } from './wire/wire.js';
+import {
+  Field,
+  ID_BYTES,
+  KVASIR_MODULE,
+  KvasirEvent,
+  LIGHT,
+  LIGHT_HEADER,
+  MessageType,
+} from './wire/wire.js';
 
 const PAYLOAD_AT = LIGHT_HEADER + MODULE_HEADER;
 
@@ -103,6 +111,13 @@ export function frameKind(bytes: Buffer): FrameKind | null {
     : event === KvasirEvent.publisher
       ? 'publisher'
       : null;
+}
+
+/** The node that a message of gossip or of the controller names as its sender. Null for one that relies on its link. */
+export function senderOf(bytes: Buffer): string | null {
+  if (frameKind(bytes) !== null) return decodeFrame(bytes)?.from ?? '';
+  const isLight = (bytes.readUInt16BE(Field.type) & LIGHT) !== 0;
+  return isLight ? null : bytes.toString('latin1', Field.sender, Field.sender + ID_BYTES);
 }
 
 /** Null if the message is malformed, or of a type that this release does not know. */

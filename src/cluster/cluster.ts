@@ -11,6 +11,7 @@ import { BusSockets } from '../bus/bus-sockets.js';
 import { frameKind } from '../bus/frames.js';
 import { Flag } from '../bus/wire/wire.js';
 import type { SlotFields } from '../native/rdb.js';
+import { BusKeys } from '../node/bus-keys.js';
 import { ControllerFile } from '../node/controller-file.js';
 import { DataFiles } from '../node/data-files.js';
 import { NodesFile, NodesFileError } from '../node/nodes-file.js';
@@ -19,11 +20,7 @@ import { type Hosted, type NodeDependencies, serverHost } from '../node/server-h
 import { busPortOf, HIGHEST_PORT } from '../node/settings.js';
 import type { ShardNode } from '../node/shard-node.js';
 import type { ShardHost } from '../shard/host.js';
-import {
-  BUS_PROTECTION_PARAMETERS,
-  BusProtection,
-  type BusProtectionDependencies,
-} from './bus-protection.js';
+import { clusterBusOwner } from './bus-owner.js';
 import { ControlPlane, type PlaneHost, type TopologyWorld } from './control-plane.js';
 import { dataPlane } from './data-plane.js';
 import type { Level, PrimaryAddress } from './gossip/world.js';
@@ -57,9 +54,7 @@ export class ClusterFatal extends ServerError {
   }
 }
 
-export interface ClusterDependencies
-  extends NodeDependencies,
-    Pick<BusProtectionDependencies, 'mayReplicate'> {
+export interface ClusterDependencies extends NodeDependencies {
   /** The port that clients of this server connect to; 0: none. */
   port: () => number;
   /** Stops the server because nodes.conf cannot be written, before other nodes rely on the unsaved state. */
@@ -74,8 +69,8 @@ export class Cluster implements ShardNode {
   readonly #deps: ClusterDependencies;
   /** Null on a server that keeps no files. */
   #file: NodesFile | null;
-  readonly #sockets: BusSockets<Link>;
-  readonly busProtection: BusProtection;
+  readonly #sockets: BusSockets;
+  readonly #keys: BusKeys;
   readonly #map: ClusterMapWriter;
   readonly #plane: ControlPlane;
   replies: TopologyReplies;
@@ -110,8 +105,13 @@ export class Cluster implements ShardNode {
     const { config, log, native } = deps;
     this.#file = config.directory.scratch !== null ? null : this.#nodesFile();
     const saved = this.#load();
-    this.busProtection = new BusProtection(deps);
-    const refusal = this.busProtection.startRefusal(saved);
+    const members = saved?.nodes.filter(({ id }) => id !== saved.myself) ?? [];
+    const owner = clusterBusOwner(
+      () => this.topology.view,
+      () => this.#file?.path ?? null,
+    );
+    this.#keys = new BusKeys(deps, owner, members.length > 0 && !saved!.hasBusPassword);
+    const refusal = this.#keys.startRefusal(members);
     if (refusal !== null) throw new ClusterFatal(refusal);
     this.dataFiles = new DataFiles(
       {
@@ -130,7 +130,7 @@ export class Cluster implements ShardNode {
     this.#plane = this.#fatalOnFileError(
       () => new ControlPlane(world, this.#planeHost(world), this.#settings(), saved),
     );
-    this.#sockets = new BusSockets(this.#plane, () => this.#afterLinkEvent(), deps, this.busProtection);
+    this.#sockets = new BusSockets(this.#plane, () => this.#afterLinkEvent(), deps, this.#keys);
     this.replies = new TopologyReplies(this.topology.views);
     this.#wasPrimary = this.topology.isPrimary;
     this.migrations = new Migrations(
@@ -160,9 +160,7 @@ export class Cluster implements ShardNode {
       }
       if (names.includes('cluster-allow-reads-when-down')) this.#pushReadsWhenDown();
       if (names.includes('bind')) this.#sockets.rebind();
-      // Operators change the server's password node by node, so that closes no link.
-      if (names.includes('cluster-bus-password')) this.#sockets.enforcePassword();
-      if (names.some((name) => BUS_PROTECTION_PARAMETERS.includes(name))) this.host.saveConfWithin(0);
+      if (names.includes('cluster-bus-password')) this.host.saveConfWithin(0);
       if (names.some(isTopologyParameter)) {
         this.#plane.configured(this.#settings());
         // The bus itself changes parameters when it switches primaries, so this may run inside the bus. Defer
@@ -216,6 +214,7 @@ export class Cluster implements ShardNode {
   keepFiles(): void {
     if (this.#file !== null) return;
     this.#file = this.#nodesFile();
+    this.#keys.save();
     this.#plane.controller?.node.rewriteFile();
     this.save();
   }
@@ -255,6 +254,7 @@ export class Cluster implements ShardNode {
       return error.message;
     }
     this.dataFiles.nodesConfMoved();
+    this.#keys.save();
     if (this.#plane.controller?.node.rewriteFile() === false) return "error saving the controller's file";
     const error = this.save();
     return error === null ? undefined : `error saving the cluster node config: ${error}`;
@@ -272,6 +272,7 @@ export class Cluster implements ShardNode {
         'ERANGE',
       );
     }
+    this.#keys.start(this.#sockets);
     await this.#sockets.listenOnAll(port, 'cluster');
     if (this.host.isClosed) return this.#sockets.end();
     this.#boundPort = port;
@@ -388,6 +389,7 @@ export class Cluster implements ShardNode {
   close(): void {
     this.host.close();
     this.ticker.stop();
+    this.#keys.close();
     this.#file?.cancelSave();
     this.#file?.freeReplaced();
     this.#sockets.end();
@@ -421,7 +423,7 @@ export class Cluster implements ShardNode {
 
   #nodesConf(): Buffer {
     const bytes = this.topology.nodesConfBytes(this.dataFiles.durability);
-    return this.busProtection.hasPassword ? withBusPassword(bytes) : bytes;
+    return this.#keys.needsNoOpenBus ? withBusPassword(bytes) : bytes;
   }
 
   #applyChanges(): void {
@@ -544,12 +546,16 @@ export class Cluster implements ShardNode {
 
   /** The text of CLUSTER INFO. */
   info(): string {
-    const peer = this.#sockets.refusedPeer;
     const { isCurrent = true, atSeconds = 0 } = this.#file?.saved ?? {};
     const saves = `cluster_config_save_status:${isCurrent ? 'ok' : 'err'}\r\ncluster_config_last_save_time:${atSeconds}\r\n`;
-    return (
-      this.topology.views.info() + saves + (peer === null ? '' : `cluster_bus_password_mismatch:${peer}\r\n`)
-    );
+    return this.topology.views.info() + saves + this.busInfo();
+  }
+
+  /** The lines about the password of the bus. There are none while all is well. */
+  busInfo(): string {
+    const peer = this.#sockets.refusedPeer;
+    const mismatch = peer === null ? [] : [['cluster_bus_password_mismatch', peer]];
+    return [...mismatch, ...this.#keys.infoFields()].map(([name, value]) => `${name}:${value}\r\n`).join('');
   }
 
   get linkCount(): number {

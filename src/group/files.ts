@@ -30,11 +30,15 @@ export class GroupFiles {
     wake: () => void,
   ) {
     this.controller = new ControllerFile(
-      () => this.#file?.path ?? null,
+      () => this.path,
       (text) => log.warning(text),
       wake,
     );
     if (config.directory.scratch === null) this.keep();
+  }
+
+  get path(): string | null {
+    return this.#file?.path ?? null;
   }
 
   /** Makes a server that keeps no files write these from now on. */

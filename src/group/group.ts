@@ -10,7 +10,7 @@ import { ServerError } from '../base/server-error.js';
 import { BusSockets } from '../bus/bus-sockets.js';
 import { NO_WRITABLE_REPLICAS } from '../config/group.js';
 import { durableStatus } from '../controller/status.js';
-import { busKeys, explainRefusal, isInProtectedMode } from '../node/bus-keys.js';
+import { BusKeys, groupUsedNoPassword, isInProtectedMode } from '../node/bus-keys.js';
 import { DataFiles } from '../node/data-files.js';
 import { NodesFileError } from '../node/nodes-file.js';
 import { type Hosted, type NodeDependencies, serverHost } from '../node/server-host.js';
@@ -21,6 +21,7 @@ import type { PrimaryNode } from '../replication/replica-types.js';
 import type { Standby } from '../replication/replication.js';
 import type { Departure, ShardHost } from '../shard/host.js';
 import { Announcer } from './announcer.js';
+import { groupBusOwner } from './bus-owner.js';
 import { ClientPorts } from './client-ports.js';
 import { GroupCommands } from './commands.js';
 import { checkKind, checkName, openFiles } from './directory-checks.js';
@@ -56,6 +57,7 @@ export class Group implements ShardNode {
   readonly host: ShardHost;
   readonly #deps: GroupDependencies;
   readonly #files: GroupFiles;
+  readonly #keys: BusKeys;
   readonly #sockets: BusSockets;
   readonly #announcer: Announcer;
   readonly #ports: ClientPorts;
@@ -96,12 +98,10 @@ export class Group implements ShardNode {
     );
     this.host = serverHost({ ...deps, dataFiles: this.dataFiles }, this.#hosted());
     this.plane = new GroupPlane(this.#world(), saved, identity, deps.runId);
-    const keys = () => busKeys(config, deps.passwordsOf);
-    this.#sockets = new BusSockets(this.plane.links, () => this.settleSoon(), deps, {
-      keys,
-      isProtected: () => this.#isProtected,
-      warn: (text) => log.warning(explainRefusal(keys(), text)),
-    });
+    this.login.followPassword(false);
+    const owner = groupBusOwner(this.plane, () => this.#files.path);
+    this.#keys = new BusKeys(deps, owner, this.#wasMember && groupUsedNoPassword(deps));
+    this.#sockets = new BusSockets(this.plane.links, () => this.settleSoon(), deps, this.#keys);
     this.commands = new GroupCommands(this, config, log);
     this.#ports = new ClientPorts({ ...deps, commands: this.commands, isProtected: () => this.#isProtected });
     this.#announcer = new Announcer(config, (channel, message) => {
@@ -112,7 +112,6 @@ export class Group implements ShardNode {
     });
     checkKind(this.plane.member, this.#settings);
     if (!config.wasLoaded('repl-diskless-sync-delay')) config.derive('repl-diskless-sync-delay', '0');
-    this.login.followPassword(false);
     config.onApply('dir', () => this.#moveFiles());
     config.onApply('durable-replication', () =>
       this.isControlled && !config.bool('durable-replication') ? 'a group is always durable' : undefined,
@@ -158,6 +157,7 @@ export class Group implements ShardNode {
         'ERANGE',
         'A group also listens on port + 10000. Use a port up to 55535, or set cluster-port.',
       );
+    this.#keys.start(this.#sockets);
     await this.#sockets.listenOnAll(busPort, 'group');
     await this.#ports.listen();
     if (this.host.isClosed) return this.close();
@@ -215,6 +215,7 @@ export class Group implements ShardNode {
 
   close(): void {
     this.host.close();
+    this.#keys.close();
     this.#sockets.end();
     this.#ports.close();
   }
@@ -225,6 +226,8 @@ export class Group implements ShardNode {
     log.notice(`Left group ${this.#settings.name}. Remove the failover-* parameters before the next start.`);
     this.#enter('left');
     this.#files.controller.remove();
+    this.#keys.close();
+    this.#keys.remove();
     this.#save();
     // An ordinary server does not derive these at the next start.
     for (const name of ['primaryauth', 'replicaof', 'tls-replication'] as const) config.retain(name);
@@ -338,7 +341,11 @@ export class Group implements ShardNode {
   }
 
   infoFields(): InfoField[] {
-    return [...groupFields(this.plane, this.#deps.config), ...this.#ports.infoFields()];
+    return [
+      ...groupFields(this.plane, this.#deps.config),
+      ...this.#keys.infoFields(),
+      ...this.#ports.infoFields(),
+    ];
   }
 
   get #isProtected(): boolean {
@@ -366,7 +373,6 @@ export class Group implements ShardNode {
       wakeIn: () => this.plane.wakeIn,
       saveConf: () => this.#save(),
       flush: () => {
-        this.#sockets.enforcePassword();
         this.login.warnOfStalePassword();
         this.#sockets.flush();
       },
@@ -449,6 +455,7 @@ export class Group implements ShardNode {
   }
 
   #saveAll(): boolean {
+    this.#keys.save();
     return this.plane.member?.node.rewriteFile() !== false && this.host.saveConf();
   }
 

@@ -1,9 +1,19 @@
 /** The password with which a group's replicas log in. */
 
-import { hashOf } from '../bus/bus-password.js';
-import { findParameter } from '../config/config.js';
-import { type PasswordsOf, stalePasswordWarning } from '../node/bus-keys.js';
+import { hashPassword } from '../acl/user.js';
+import { type Config, findParameter } from '../config/config.js';
+import type { PasswordsOf } from '../node/bus-keys.js';
 import type { NodeDependencies } from '../node/server-host.js';
+
+/** Null unless this node logs in with a password that it would refuse itself. */
+function stalePasswordWarning(config: Config, passwordsOf: PasswordsOf): string | null {
+  if (config.nodeLogin !== null) return null;
+  const [user, own] = [config.str('primaryuser') || 'default', config.str('primaryauth')];
+  const accepted = passwordsOf(user);
+  if (own === '' || accepted === null || accepted.includes(hashPassword(own))) return null;
+  const bus = config.value('cluster-bus-password').length > 0 ? '' : ', and the bus still accepts it';
+  return `primaryauth is not a password of the user ${user} here. Replicas may be refused after a failover${bus}. Update primaryauth.`;
+}
 
 export class ReplicaLogin {
   #warning: string | null = null;
@@ -33,7 +43,10 @@ export class ReplicaLogin {
     const usesCertificate =
       own === '' && config.bool('tls-replication') && config.text('tls-auth-clients-user') !== 'off';
     return (
-      config.nodeLogin !== null && accepted !== null && !usesCertificate && !accepted.includes(hashOf(own))
+      config.nodeLogin !== null &&
+      accepted !== null &&
+      !usesCertificate &&
+      !accepted.includes(hashPassword(own))
     );
   }
 

@@ -1,40 +1,305 @@
-/** The keys of the bus come from `cluster-bus-password`, or else from the replication user's passwords. */
-import { type BusKeys, configuredKeys, hashOf, keysOf } from '../bus/bus-password.js';
+/**
+ * Which keys open the bus of a cluster or a group.
+ *
+ * A node offers its current keys, those of `primaryauth` and `requirepass`, and its stored ones, which were current before.
+ * It drops the stored ones once every member has reported one of our current keys as a current key of its own. Of two nodes,
+ * the one that changed its keys last drops only on a report that is still true, so they always keep a key in common.
+ * A stored key admits members only. `cluster-bus-password` replaces all of this.
+ */
+
+import type { Acl } from '../acl/acl.js';
+import { DEFAULT_USER, hashPassword } from '../acl/user.js';
+import { isLoopback } from '../base/announced.js';
+import { monotonicMs } from '../base/clock.js';
+import type { ErrorBoundary } from '../base/error-boundary.js';
+import type { InfoField } from '../base/info-field.js';
+import type { Log } from '../base/log.js';
+import type { BusAccessRules } from '../bus/bus-access.js';
+import { keyOf, MAX_KEYS, NO_PASSWORD } from '../bus/bus-password.js';
+import type { BusSockets } from '../bus/bus-sockets.js';
+import type { BusMember, SurveyRules } from '../bus/key-survey.js';
+import type { LinkRules } from '../bus/keyed-links.js';
 import type { Config } from '../config/config.js';
+import { KeyFile } from './key-file.js';
+
+/** In ms. */
+const REVIEW_PERIOD = 200;
+/** The members that keep a stored key valid are logged at most this often, in ms, and only if they have changed. */
+const WARNING_PERIOD = 3000;
+const MAX_LOGGED_MEMBERS = 10;
+
+const NO_KEY =
+  'This node has no password to prove on the bus, because its users have only ACL rules. ' +
+  'Give primaryauth or requirepass the password of the other nodes, or set cluster-bus-password on every node.';
 
 /** The hashes of an ACL user's passwords; null if it needs none. */
 export type PasswordsOf = (user: string) => readonly string[] | null;
 
-/** `known`: further passwords in plain text, which count while they are accepted. */
-export function busKeys(config: Config, passwordsOf: PasswordsOf, known: readonly string[] = []): BusKeys {
-  if (config.value('cluster-bus-password').length > 0) return configuredKeys(config);
-  const accepted = passwordsOf(config.str('primaryuser') || 'default');
-  const own = config.str('primaryauth');
-  const valid = [config.str('requirepass'), ...known].filter((one) => accepted?.includes(hashOf(one)));
-  const passwords = [own, ...valid].filter((one) => one !== '');
-  // Replicas may log in by their certificates alone, which the bus checks too.
-  const usesCertificates = accepted?.length === 0 && own === '' && config.bool('tls-cluster');
-  return { ...keysOf(passwords, accepted ?? []), allowsNone: accepted === null || usesCertificates };
+export interface Logins {
+  readonly passwordsOf: PasswordsOf;
+  /** Whether the user may run PSYNC. */
+  readonly mayReplicate: (user: string) => boolean;
+  /** Each is called after every change of the default user. */
+  readonly onDefaultUser: Set<() => void>;
 }
 
-/** The bus accepts links without a password only from this host. */
+export function loginsOf(acl: Acl): Logins {
+  return {
+    passwordsOf: (name) => acl.passwordsOf(name),
+    mayReplicate: (name) => acl.allows(name, 'psync'),
+    onDefaultUser: acl.onDefaultUser,
+  };
+}
+
+export interface BusKeyDependencies extends Logins {
+  readonly config: Config;
+  readonly log: Log;
+  readonly boundary: ErrorBoundary;
+}
+
+/** What differs between a cluster and a group. */
+export interface BusOwner extends Pick<LinkRules, 'isMember' | 'senderOf'> {
+  myId(): string;
+  /** Without this node. */
+  members(): BusMember[];
+  /** The path of nodes.conf or group.conf; null on a server that keeps no files. */
+  path(): string | null;
+  /** Follows the warning about a refused link. */
+  readonly hint: string;
+  /** The command that removes a member. */
+  readonly forget: string;
+}
+
+/** `cluster-bus-password` is set, and admits no node without a password. */
+export function hasOwnBusPassword(config: Config): boolean {
+  const words = config.value('cluster-bus-password');
+  return words.length > 0 && !words.includes(NO_PASSWORD);
+}
+
 export function isInProtectedMode(config: Config, passwordsOf: PasswordsOf): boolean {
-  return config.bool('protected-mode') && passwordsOf('default') === null;
+  return config.bool('protected-mode') && passwordsOf(DEFAULT_USER) === null;
 }
 
-/** Null unless this node logs in with a password that it would refuse itself. */
-export function stalePasswordWarning(config: Config, passwordsOf: PasswordsOf): string | null {
-  if (config.nodeLogin !== null) return null;
-  const [user, own] = [config.str('primaryuser') || 'default', config.str('primaryauth')];
-  const accepted = passwordsOf(user);
-  if (own === '' || accepted === null || accepted.includes(hashOf(own))) return null;
-  const bus = config.value('cluster-bus-password').length > 0 ? '' : ', and the bus still accepts it';
-  return `primaryauth is not a password of the user ${user} here. Replicas may be refused after a failover${bus}. Update primaryauth.`;
+/** For a group's member, which recorded nothing of it: whether release 0.9.0 ran its bus without a password. */
+export function groupUsedNoPassword({ config, passwordsOf }: BusKeyDependencies): boolean {
+  const accepted = passwordsOf(config.str('primaryuser') || DEFAULT_USER);
+  return (
+    accepted === null ||
+    (accepted.length === 0 && config.str('primaryauth') === '' && config.bool('tls-cluster'))
+  );
 }
 
-/** `warning` blames the other node. */
-export function explainRefusal({ keys, allowsNone }: BusKeys, warning: string): string {
-  return keys.length > 0 || allowsNone
-    ? warning
-    : 'This node has no password with which to use the bus. Set primaryauth or cluster-bus-password.';
+function currentKeys({ config, mayReplicate, passwordsOf }: BusKeyDependencies): string[] {
+  const words = config.value('cluster-bus-password');
+  if (words.length > 0) {
+    const keys = words.filter((word) => word !== NO_PASSWORD).map(keyOf);
+    return keys.length < words.length ? [...keys, NO_PASSWORD] : keys;
+  }
+  const [primaryauth, requirepass] = [config.str('primaryauth'), config.str('requirepass')];
+  const accepted = passwordsOf(DEFAULT_USER);
+  // ACL rules may have taken that password from the default user.
+  const isValid =
+    accepted !== null && (accepted.length === 0 || accepted.includes(hashPassword(requirepass)));
+  const keys = [primaryauth, isValid ? requirepass : ''].filter((password) => password !== '').map(keyOf);
+  // A default user who needs no password but cannot replicate does not open the bus to other hosts.
+  const isOpen =
+    accepted === null && (mayReplicate(DEFAULT_USER) || (config.bool('protected-mode') && keys.length === 0));
+  return [...new Set(keys), ...(isOpen ? [NO_PASSWORD] : [])];
 }
+
+export class BusKeys implements BusAccessRules, LinkRules, SurveyRules {
+  /** The current keys come first. */
+  offered: readonly string[] = [];
+  #current: readonly string[] = [];
+  /** They are not current. The newest comes first. */
+  #stored: readonly string[] = [];
+  /** The current keys are those of `cluster-bus-password`. */
+  #isReplaced = false;
+  /** The members that have reported one of the current keys since those last changed. */
+  readonly #reported = new Set<string>();
+  readonly #file: KeyFile;
+  #sockets: BusSockets | null = null;
+  #timer: NodeJS.Timeout | undefined;
+  #lastWarning = { at: 0, text: '' };
+
+  /** `usedNoPassword`: for a member that has no stored keys, because it comes from 0.9.0 or from Valkey. */
+  constructor(
+    private readonly deps: BusKeyDependencies,
+    private readonly owner: BusOwner,
+    usedNoPassword: boolean,
+  ) {
+    this.#file = new KeyFile(owner.path, (text) => deps.log.warning(text));
+    this.offered = this.#file.read() ?? (usedNoPassword ? [NO_PASSWORD] : []);
+    this.#adopt(currentKeys(deps));
+  }
+
+  /** Why a node of a cluster with these other members would run cut off, or null. */
+  startRefusal(members: readonly Pick<BusMember, 'ip'>[]): string | null {
+    if (this.offered.length === 0) return NO_KEY;
+    if (!members.some(({ ip }) => ip !== '' && this.shutsOut(ip))) return null;
+    const refusal =
+      'Protected mode would refuse the members on other hosts, because they have no password on the bus.';
+    if (!this.hasPassword) return `${refusal} Give every node a password, or set protected-mode no.`;
+    if (!this.isStored(NO_PASSWORD) || this.deps.config.wasLoaded('cluster-bus-password')) return null;
+    return `${refusal} Set protected-mode no until all nodes have restarted. If they restart together, give each cluster-bus-password "" instead.`;
+  }
+
+  /** Call it before the bus opens, so that each key is stored before its first use. */
+  start(sockets: BusSockets): void {
+    if (this.#sockets !== null) return;
+    this.#sockets = sockets;
+    const follow = () => this.#followPasswords();
+    this.deps.config.onChange(follow);
+    this.deps.onDefaultUser.add(follow);
+    this.#adopt(currentKeys(this.deps));
+    this.#changed();
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+    this.#sockets = null;
+  }
+
+  /** Call it when the path has changed. */
+  save(): void {
+    this.#file.write(this.#isReplaced ? [] : this.offered);
+  }
+
+  /** The node leaves for good. */
+  remove(): void {
+    this.#file.write([]);
+  }
+
+  // ------------------------------------------------------------------ changes
+
+  #followPasswords(): void {
+    const current = currentKeys(this.deps);
+    const isReplaced = this.deps.config.value('cluster-bus-password').length > 0;
+    if (this.#sockets === null || (`${current}` === `${this.#current}` && isReplaced === this.#isReplaced))
+      return;
+    this.#adopt(current);
+    this.#changed();
+  }
+
+  #adopt(current: readonly string[]): void {
+    const wasReplaced = this.#isReplaced;
+    this.#isReplaced = this.deps.config.value('cluster-bus-password').length > 0;
+    const former =
+      wasReplaced || this.#isReplaced ? [] : this.offered.filter((key) => !current.includes(key));
+    this.#setKeys(current, former.slice(0, MAX_KEYS - current.length));
+  }
+
+  #setKeys(current: readonly string[], stored: readonly string[]): void {
+    this.#current = current;
+    this.#stored = stored;
+    this.offered = [...current, ...stored];
+    this.#reported.clear();
+  }
+
+  #changed(): void {
+    const { boundary, log } = this.deps;
+    this.save();
+    this.#sockets!.keysChanged();
+    clearInterval(this.#timer);
+    this.#lastWarning = { at: monotonicMs(), text: '' };
+    if (this.#stored.length === 0) return;
+    if (this.#current.length === 0)
+      log.warning(
+        'The bus keeps its former password, and admits no new member, because only ACL rules have the present one. ' +
+          'Put that into requirepass or primaryauth.',
+      );
+    else
+      this.#timer = setInterval(
+        boundary.wrap('the keys of the bus', 'continue', () => this.#review()),
+        REVIEW_PERIOD,
+      ).unref();
+  }
+
+  #review(): void {
+    const awaited = this.#awaited;
+    if (awaited.length > 0) {
+      this.#sockets!.askForKeys(awaited);
+      this.#warnOf(awaited);
+      return;
+    }
+    this.deps.log.notice(
+      'Every member has the current password of the bus. Former ones are no longer valid.',
+    );
+    this.#setKeys(this.#current, []);
+    this.#changed();
+  }
+
+  /** The members that keep the stored keys valid. */
+  get #awaited(): BusMember[] {
+    return this.#stored.length === 0 ? [] : this.owner.members().filter(({ id }) => !this.#reported.has(id));
+  }
+
+  #warnOf(awaited: readonly BusMember[]): void {
+    const now = monotonicMs();
+    const rest = awaited.length - MAX_LOGGED_MEMBERS;
+    const text = `${awaited.slice(0, MAX_LOGGED_MEMBERS).map(nameOf).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`;
+    if (now - this.#lastWarning.at < WARNING_PERIOD || text === this.#lastWarning.text) return;
+    this.#lastWarning = { at: now, text };
+    this.deps.log.warning(
+      `A former password of the bus stays valid for ${text}. Give those nodes the current one, or if they are gone, send ${this.owner.forget}.`,
+    );
+  }
+
+  // ------------------------------------------------------------------ the rules of the sockets
+
+  /** A password of the server lifts this only if the operator has asked for `nopass`, or the peer needs a certificate. */
+  shutsOut(ip: string): boolean {
+    const { config, passwordsOf } = this.deps;
+    if (isLoopback(ip)) return false;
+    const mayLift = this.#isReplaced || config.bool('tls-cluster');
+    return mayLift ? isInProtectedMode(config, passwordsOf) : config.bool('protected-mode');
+  }
+
+  isStored(key: string): boolean {
+    return this.#stored.includes(key);
+  }
+
+  isMember(id: string): boolean {
+    return id === this.owner.myId() || this.owner.isMember(id);
+  }
+
+  senderOf(bytes: Buffer): string | null {
+    return this.owner.senderOf(bytes);
+  }
+
+  warn(text: string): void {
+    const hint = this.#current.includes(NO_PASSWORD) ? '' : this.owner.hint;
+    this.deps.log.warning(this.offered.length === 0 ? NO_KEY : `${text} ${hint}`.trimEnd());
+  }
+
+  introduce(): { from: string; knows: number } {
+    return { from: this.owner.myId(), knows: this.owner.members().filter(({ ip }) => ip !== '').length };
+  }
+
+  currentFor(ip: string): readonly string[] {
+    return this.#current.filter((key) => key !== NO_PASSWORD || !this.shutsOut(ip));
+  }
+
+  /** A member that knows more nodes may know one that has joined while we were down, and needs a stored key. */
+  reported(id: string, knows: number): void {
+    if (knows <= this.introduce().knows) this.#reported.add(id);
+  }
+
+  // ------------------------------------------------------------------ queries
+
+  get hasPassword(): boolean {
+    return this.offered.some((key) => key !== NO_PASSWORD);
+  }
+
+  /** For nodes.conf: no member needs this node to accept links without a password. */
+  get needsNoOpenBus(): boolean {
+    return this.hasPassword && !this.isStored(NO_PASSWORD);
+  }
+
+  infoFields(): InfoField[] {
+    const awaited = this.#awaited;
+    return awaited.length === 0 ? [] : [['bus_old_password_members', awaited.map(nameOf).join()]];
+  }
+}
+
+const nameOf = ({ id, ip, port }: BusMember): string => `${id}@${ip}:${port}`;

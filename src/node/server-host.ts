@@ -2,22 +2,18 @@
 
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
-import type { Log } from '../base/log.js';
 import type { PeerTls } from '../bus/peer-tls.js';
 import type { UsersHost } from '../controller/node/users/users-host.js';
 import type { ReplicationFields } from '../native/rdb.js';
 import { rdbMark } from '../shard/copy.js';
 import { aofMarkOf } from '../shard/file-marks.js';
 import { type HostClock, type HostedPlane, type HostWorld, ShardHost } from '../shard/host.js';
-import type { PasswordsOf } from './bus-keys.js';
+import type { BusKeyDependencies } from './bus-keys.js';
 import { type CoreDependencies, serverCore } from './server-core.js';
 
 /** The parts of a server that a cluster or a group uses. */
-export interface NodeDependencies extends Omit<CoreDependencies, 'dataFiles'> {
-  readonly log: Log;
-  readonly boundary: ErrorBoundary;
+export interface NodeDependencies extends Omit<CoreDependencies, 'dataFiles'>, BusKeyDependencies {
   readonly users: UsersHost;
-  readonly passwordsOf: PasswordsOf;
   /** The TLS options for connections to other nodes; null for plain TCP. */
   readonly tls: () => PeerTls | null;
 }

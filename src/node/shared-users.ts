@@ -11,7 +11,7 @@ import { rewriteConfig } from '../config/rewrite.js';
 import type { UserLines } from '../controller/metadata/state.js';
 import { USERS_CHANGED } from '../controller/metadata/user-rules.js';
 import type { UsersController, UsersHost } from '../controller/node/users/users-host.js';
-import { configuredKeys } from '../bus/bus-password.js';
+import { hasOwnBusPassword } from './bus-keys.js';
 
 const RESERVED = `The user name ${NODE_USER} is reserved while shared-users is on`;
 const PROTECTED =
@@ -102,7 +102,7 @@ export class SharedUsers implements UsersHost {
     const isDurableCluster = config.bool('cluster-enabled') && config.bool('durable-replication');
     if (config.bool('shared-users') && config.str('failover-group') === '' && !isDurableCluster)
       return 'shared-users needs failover-group, or cluster-enabled with durable-replication';
-    if (configuredKeys(config).allowsNone) return 'shared users need cluster-bus-password, without nopass';
+    if (!hasOwnBusPassword(config)) return 'shared users need cluster-bus-password, without nopass';
     return acl.get(NODE_USER) === undefined ? undefined : RESERVED;
   }
 
@@ -256,7 +256,7 @@ export class SharedUsers implements UsersHost {
   /** A node accepts the login as soon as it wants to share, and so before any node uses it. */
   #updateLogin(): void {
     const { acl, config } = this.#deps;
-    const isUsable = this.isInUse && !configuredKeys(config).allowsNone;
+    const isUsable = this.isInUse && hasOwnBusPassword(config);
     const passwords = isUsable ? config.value('cluster-bus-password').map(nodePassword) : [];
     acl.setNodePasswords(passwords);
     config.nodeLogin =

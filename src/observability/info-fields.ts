@@ -385,7 +385,7 @@ function latencyFields({ config, native }: ObservedServer): string {
 }
 
 function clusterFields({ cluster }: ObservedServer): string {
-  return `cluster_enabled:${cluster === null ? 0 : 1}\r\n`;
+  return `cluster_enabled:${cluster === null ? 0 : 1}\r\n${cluster?.busInfo() ?? ''}`;
 }
 
 /** CLUSTER INFO */

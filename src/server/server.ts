@@ -24,6 +24,7 @@ import type { ServerContext } from '../handlers/context.js';
 import type { NativeServer } from '../native/addon.js';
 import { checkDescriptor } from '../native/descriptors.js';
 import { dispatchEvent, type EventHandlers, type NativeEvent } from '../native/events.js';
+import { loginsOf } from '../node/bus-keys.js';
 import { beginSnapshot } from '../node/server-host.js';
 import type { ShardNode } from '../node/shard-node.js';
 import { SharedUsers } from '../node/shared-users.js';
@@ -585,8 +586,7 @@ export class Server implements ServerContext {
       rdb,
       replication,
       users: this.users,
-      passwordsOf: (name) => this.acl.passwordsOf(name),
-      mayReplicate: (name) => this.acl.allows(name, 'psync'),
+      ...loginsOf(this.acl),
       port: () => this.port,
       tls: () => this.tls.peer,
       fatal: () => this.#fail('ERR_KVASIR_FATAL', 'The cluster configuration file cannot be written.'),
@@ -612,7 +612,7 @@ export class Server implements ServerContext {
       rdb,
       replication,
       tls,
-      passwordsOf: (name) => acl.passwordsOf(name),
+      ...loginsOf(acl),
       users: this.users,
       isUnrestricted,
     });

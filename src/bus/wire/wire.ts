@@ -169,4 +169,6 @@ export const KvasirEvent = {
   modeChange: 10,
   /** Between the peers of a group (src/group/standing.ts). */
   group: 11,
+  /** Which keys of the bus are current (key-survey.ts). */
+  keys: 12,
 } as const;

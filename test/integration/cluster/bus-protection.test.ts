@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { Certificates } from '../../support/certificates.js';
 import {
   clusterInfoField,
   type Member,
@@ -79,40 +80,17 @@ test('nodes meet by requirepass if only some have the login of a replica', async
   await waitUntilAllKnown(members);
 });
 
-test('a password that is set node by node closes no link, and nodes.conf records it', async () => {
-  const members = await pair();
-  const [first, second] = members;
-  const links = async () =>
-    ((await first.client.send('CLUSTER', 'LINKS')) as unknown[][]).map((link) => link.slice(0, 6));
-  await expect.poll(links).toHaveLength(2);
-  const before = await links();
-  expect(await tryStart(nodesConf(first).replaceAll(/@\d+/g, `@${await freePort()}`), ...PASSWORD)).toMatch(
-    /"PASSWORD nopass"/,
-  );
-  for (const password of ['one', 'two']) {
-    for (const { client } of members) {
-      await client.send('CONFIG', 'SET', 'requirepass', password);
-      const pongs = () => clusterInfoField(second, 'cluster_stats_messages_pong_received').then(Number);
-      await expect.poll(pongs).toBeGreaterThan((await pongs()) + 1);
-    }
-  }
-  expect(await links()).toEqual(before);
-  expect(nodesConf(first)).toMatch(/ busPassword 1\n$/);
-  const third = await start('--requirepass', 'two');
-  await third.client.send('AUTH', 'two');
-  await meet(third, first);
-  await waitUntilAllKnown([...members, third]);
-});
-
-test('nodes whose password ACL SETUSER has changed still make new links', async () => {
-  const members = await pair(...PASSWORD);
-  for (const rule of ['>new', '<secret'])
-    for (const { client } of members) await client.send('ACL', 'SETUSER', 'default', rule);
-  await members[0].server.logged(/only until a restart/);
-  const third = await start('--requirepass', 'new');
-  await third.client.send('AUTH', 'new');
-  await meet(third, members[0]);
-  await waitUntilAllKnown([...members, third]);
+test('with TLS, a certificate does not replace the password', async () => {
+  const certificates = new Certificates();
+  onTestFinished(() => certificates.remove());
+  const secure = async (...options: string[]) =>
+    start(...certificates.memberOptions(await freePort()), ...options);
+  const [member, other, stranger] = [await secure(...PASSWORD), await secure(...PASSWORD), await secure()];
+  await meet(stranger, member);
+  await member.server.logged(/Refusing 127.0.0.1 on the bus/);
+  await meet(other, member);
+  await waitUntilAllKnown([member, other]);
+  expect(await nodesOf(member)).not.toContain(stranger.id);
 });
 
 test('a container with KVASIR_BUS_PASSWORD starts on a nodes.conf that does not record it', async () => {
@@ -137,13 +115,12 @@ test('a container with KVASIR_BUS_PASSWORD starts on a nodes.conf that does not 
   await node.printed('Ready to accept connections');
 });
 
-test('a node whose default user is turned off keeps its key, and says what a restart needs', async () => {
+test('a node whose default user is turned off keeps its key', async () => {
   const member = await start(...PASSWORD);
   await member.client.pipeline([
     ['ACL', 'SETUSER', 'default', 'off'],
     ['CLUSTER', 'SAVECONFIG'],
   ]);
-  await member.server.logged(/cannot start again without primaryauth/);
   const other = await start(...PASSWORD);
   await meet(other, member);
   await waitUntilAllKnown([member, other]);
@@ -151,22 +128,26 @@ test('a node whose default user is turned off keeps its key, and says what a res
 });
 
 test('a node refuses to start if it would be cut off, and each remedy works', async () => {
+  const port = await freePort();
   const line = (id: string, ip: string, flags: string) =>
-    `${id.repeat(40)} ${ip}:1@1 ${flags} - 0 0 0 connected\n`;
+    `${id.repeat(40)} ${ip}:${port}@${port} ${flags} - 0 0 0 connected\n`;
   const alone = `${line('a', '127.0.0.1', 'myself,master')}vars currentEpoch 0 lastVoteEpoch 0\n`;
   const open = line('b', '127.0.0.1', 'master') + alone;
+  // It counts as another host, but would lead to this one.
+  const remote = line('b', '0.0.0.0', 'master') + alone;
   const starts = /Ready to accept/;
   const rows: [string, string[], RegExp][] = [
     [alone, PASSWORD, starts],
     [alone, ['--user', 'default', 'on', '>secret'], /no password to prove.*cluster-bus-password/],
     [alone, ['--user', 'default', 'on', '>secret', '--primaryauth', 'secret'], starts],
     [alone, ['--protected-mode', 'no', '--user', 'default', 'on', 'nopass', '+ping'], /no password to prove/],
-    [open, PASSWORD, /ran without one/],
+    [open, PASSWORD, starts],
+    [open, ['--user', 'default', 'on', '>secret'], starts],
     [open, [...PASSWORD, '--cluster-bus-password', 'secret nopass'], starts],
     [open, [...PASSWORD, '--cluster-bus-password', ''], starts],
     [open.replace(/\n$/, ' busPassword 1\n'), PASSWORD, starts],
-    // The address is never dialled, because the node does not start.
-    [line('b', '192.0.2.1', 'master') + alone, [], /Protected mode would refuse.*protected-mode no/],
+    [remote, [], /Protected mode would refuse.*protected-mode no/],
+    [remote, PASSWORD, /Protected mode would refuse.*until all nodes have restarted/],
   ];
   for (const [text, options, expected] of rows)
     expect(await tryStart(text, ...options), `${options}`).toMatch(expected);

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseInfo } from '../../../src/base/info-text.js';
+import { keysIn } from '../../support/bus-keys.js';
 import { Certificates } from '../../support/certificates.js';
 import {
   GroupNode,
@@ -53,6 +54,23 @@ test('a node without the password cannot join, and the password changes node by 
   expect(await stranger.send('GET', 'a')).toBe('1');
 });
 
+test('the end of a former password closes its links, but fails no write and no primary', async () => {
+  const both = ['--user', 'default', 'on', '>old', '>new', '~*', '&*', '+@all'];
+  const nodes = await startGroup(3, '--requirepass', 'old', ...both);
+  const { group_term } = await nodes[0]!.info();
+  const writer = await nodes[0]!.connect();
+  for (const node of nodes) {
+    expect(await node.send('CONFIG', 'SET', 'requirepass', 'new')).toBe('OK');
+    node.password = 'new';
+  }
+  let count = 0;
+  const write = async () => expect(await writer.send('INCR', 'n')).toBe(++count);
+  while (nodes.some(({ directory }) => keysIn(directory, 'group.conf').length > 1)) await write();
+  await settled(nodes);
+  await write();
+  expect(await nodes[0]!.info()).toMatchObject({ role: 'master', group_term });
+});
+
 test('a group gets its first password node by node', async () => {
   const nodes = await startGroup(3);
   const steps = { primaryuser: 'default', primaryauth: 'secret', requirepass: 'secret' };
@@ -95,7 +113,7 @@ test('the hash that ACL LIST shows is not enough to join', async () => {
   await stranger.start(groupOptions(nodes, '--failover-witness', 'yes'));
   await stranger.send('ACL', 'SETUSER', 'default', '>own', hash);
   stranger.password = 'own';
-  await stranger.process!.logged(/has no password with which to use the bus/);
+  await stranger.process!.logged(/only ACL rules have the present one/);
   await stranger.kill();
 
   await stranger.start([...stranger.options, '--requirepass', 'own']);
@@ -106,7 +124,7 @@ test('the hash that ACL LIST shows is not enough to join', async () => {
   await expect.poll(async () => (await nodes[0]!.info()).group_nodes).toBe('2');
 });
 
-test("the password of primaryuser changes by restarts, while no node knows the other's", async () => {
+test('the password of primaryuser changes by restarts', async () => {
   const nodes = await groupNodes(3);
   const user = ['--user', 'copier', 'on', '>old', '>new', '+@all', '--primaryuser', 'copier'];
   const options = (password: string) => groupOptions(nodes, ...user, '--primaryauth', password);

@@ -1,55 +1,51 @@
 import { expect, test } from 'vitest';
-import { type BusKeys, hashOf, keysOf, PasswordChannel } from '../../../src/bus/bus-password.js';
+import { hashPassword } from '../../../src/acl/user.js';
+import { keyOf, NO_PASSWORD, PasswordChannel } from '../../../src/bus/bus-password.js';
 
-type Keys = Omit<BusKeys, 'allowsNone'>;
-
-/** Each end sends a message. Returns what the connecting and the listening end have received, and all that was sent. */
-function link(connecting: Keys, listening: Keys) {
+/** Each end sends a message. Returns what the connecting and the listening end have received, their keys, and all that was sent. */
+function link(connecting: string[], listening: string[]) {
   const inFlight: [to: number, bytes: Buffer][] = [];
   const received = ['', ''];
   const channels = [connecting, listening].map(
     (keys, end) =>
-      new PasswordChannel(
-        end === 1,
-        { ...keys, allowsNone: false },
-        {
-          write: (bytes) => inFlight.push([1 - end, bytes]),
-          deliver: (bytes) => {
-            received[end] += bytes.toString();
-            return true;
-          },
-          established: () => {},
+      new PasswordChannel(end === 1, keys, {
+        write: (bytes) => inFlight.push([1 - end, bytes]),
+        deliver: (bytes) => {
+          received[end] += bytes.toString();
+          return true;
         },
-      ),
+        established: () => {},
+      }),
   );
   for (const channel of channels) channel.send(Buffer.from('hello'));
   for (const [to, bytes] of inFlight) if (!channels[to]!.receive(bytes)) break;
-  return { received, wire: Buffer.concat(inFlight.map(([, bytes]) => bytes)).toString('latin1') };
+  const wire = Buffer.concat(inFlight.map(([, bytes]) => bytes)).toString('latin1');
+  return { received, keys: channels.map(({ key }) => key), wire };
 }
 
-const [OLD, NEW] = ['the old password'.repeat(5), 'the new password'];
-const BOTH = [OLD, NEW].map(hashOf);
+const PASSWORDS = ['the old password'.repeat(5), 'the new password'];
+const [OLD, NEW] = PASSWORDS.map(keyOf) as [string, string];
 
-test("nodes link if they share a password, or accept each other's", () => {
-  for (const other of [keysOf([OLD], []), keysOf([NEW, OLD], BOTH), keysOf([NEW], BOTH)]) {
-    const { received, wire } = link(keysOf([OLD], BOTH), other);
-    expect(received).toEqual(['hello', 'hello']);
-    expect(wire).not.toContain('password');
+test('nodes link on the first key of the listening end that both have', () => {
+  for (const [connecting, listening, key] of [
+    [[OLD], [OLD], OLD],
+    [[OLD], [NEW, OLD], OLD],
+    [[OLD, NEW], [NEW, OLD], NEW],
+    [[NEW, NO_PASSWORD], [NO_PASSWORD], NO_PASSWORD],
+  ] as [string[], string[], string][]) {
+    const { received, keys, wire } = link(connecting, listening);
+    expect([received, keys]).toEqual([
+      ['hello', 'hello'],
+      [key, key],
+    ]);
+    expect(wire).not.toMatch(new RegExp(`password|${key}`));
   }
 });
 
-test('hashes alone open no link, in either direction', () => {
-  const { keys } = keysOf([NEW], BOTH);
-  const pair = keys[1]!;
-  const guess = new Map([[pair, { password: hashOf(NEW), expectedHash: hashOf(OLD) }]]);
-  const strangers = [keysOf(['other'], BOTH), { keys: [...BOTH, pair] }, { keys: [pair], exchanges: guess }];
-  for (const member of [keysOf([OLD], [hashOf(OLD)]), keysOf([OLD], BOTH)])
-    for (const stranger of strangers) {
-      expect(link(stranger, member).received).toEqual(['', '']);
-      expect(link(member, stranger).received[0]).toBe('');
-    }
-});
-
-test('a node that accepts only passwords that it knows never shows one', () => {
-  expect(keysOf([NEW, OLD], BOTH).exchanges?.size).toBe(0);
+test('hashes, other passwords and no password open no link, in either direction', () => {
+  const hashes = PASSWORDS.map(hashPassword);
+  for (const stranger of [hashes, hashes.map(keyOf), [keyOf('other')], [NO_PASSWORD]]) {
+    expect(link(stranger, [OLD, NEW]).received).toEqual(['', '']);
+    expect(link([OLD, NEW], stranger).received).toEqual(['', '']);
+  }
 });

@@ -52,9 +52,7 @@ export function prepareConfig(configFile: string, overrides: readonly string[]):
     (lastValue(own, 'primaryuser', 'masteruser') || 'default') !== 'default' &&
     lastValue(own, 'primaryauth', 'masterauth') !== undefined;
   const login = password === undefined || hasOwnLogin ? [] : [`primaryauth ${quote(password)}`];
-  // All nodes restart together, so their bus can change its password at once.
-  const bus = own.some((line) => nameOf(line) === 'cluster-bus-password') ? [] : ['cluster-bus-password ""'];
-  return `${[...login, ...bus, ...overrides].join('\n')}\n`;
+  return `${[...login, ...overrides].join('\n')}\n`;
 }
 
 /** Whether a line must be removed from the node's file, because a later line would not override it. */
