@@ -166,6 +166,10 @@ export class AofStart {
     store.deleteHistory();
   }
 
+  get isRequired(): boolean {
+    return this.deps.config.bool('appendonly') && !this.#isOptional;
+  }
+
   /** The server goes on without an AOF if it cannot create one. */
   get #isOptional(): boolean {
     return this.deps.directory.use.setting === 'default';

@@ -316,7 +316,9 @@ export class AppendOnlyFile {
     // A running save has found the AOF off, and would retire it.
     const adoptable =
       rdb !== null && config.bool('aof-use-rdb-preamble') && !this.#state.rewriting && !this.#deps.saving();
-    if (stopped() && adoptable && this.#claim() && this.#store.adoptRdb(rdb)) {
+    // Those who have not asked for an AOF expect to find the snapshot.
+    const isWanted = this.#deps.directory.use.setting === 'default';
+    if (stopped() && adoptable && !isWanted && this.#claim() && this.#store.adoptRdb(rdb)) {
       this.#step({ type: 'base-adopted' });
       this.#store.deleteHistory();
     }

@@ -4,7 +4,7 @@ import type { AofSections } from '../persistence/aof-load.js';
 import type { ChosenFile, DataDirectory } from '../persistence/data-directory.js';
 import { sizeOf } from '../persistence/file-contents.js';
 
-type Parts = Pick<ServerContext, 'aof' | 'cluster' | 'config' | 'node' | 'rdb' | 'replication'> & {
+type Parts = Pick<ServerContext, 'aof' | 'cluster' | 'node' | 'rdb' | 'replication'> & {
   readonly ended: boolean;
 };
 
@@ -20,14 +20,14 @@ export async function loadFile(
   chosen: ChosenFile,
   sections: AofSections | undefined,
 ): Promise<void> {
-  const { aof, cluster, config, node, rdb, replication } = server;
+  const { aof, cluster, node, rdb, replication } = server;
   const isFromAof = chosen.file === 'aof' && (await aof.start.load(chosen, sections));
   if (server.ended) return;
   if (!isFromAof) {
     cluster?.configureReplica();
     replication.restoring();
-    // A file of no bytes, as a bind mount needs it, is no damage to a server that has an AOF.
-    const isPlaceholder = config.bool('appendonly') && sizeOf(rdb.path.toString('latin1')) === 0;
+    // A file of no bytes, as a bind mount needs it, is no damage to a server that relies on its AOF.
+    const isPlaceholder = aof.start.isRequired && sizeOf(rdb.path.toString('latin1')) === 0;
     if (!isPlaceholder) await rdb.loader.restore();
     replication.restored();
   } else if (chosen.twin?.position && !node?.isControlled) {

@@ -188,6 +188,22 @@ describe('kvasir-server with save points', () => {
     expect(await (await startPlain(dir)).client.send('GET', 'order')).toBe('new');
   });
 
+  test('does not take a snapshot of no bytes for an empty one', async () => {
+    const dir = temporaryDirectory();
+    writeFileSync(join(dir, 'dump.rdb'), '');
+    await expect(startPlain(dir)).rejects.toThrow(/rdb file reading failure/);
+  });
+
+  test('keeps the snapshot of a full sync, for those who copy it', async () => {
+    const [dir, copy] = [temporaryDirectory(), temporaryDirectory()];
+    const primary = await startPlain(temporaryDirectory(), '--repl-diskless-sync-delay', '0');
+    await primary.client.send('SET', 'order', 'new');
+    const replica = await startPlain(dir, '--replicaof', '127.0.0.1', `${primary.server.port}`);
+    await linked(replica.client);
+    cpSync(join(dir, 'dump.rdb'), join(copy, 'dump.rdb'));
+    expect(await run(copy, OFF)).toBe('new');
+  });
+
   test('keeps its writes through a crash', async () => {
     const dir = temporaryDirectory();
     const { server, client } = await startPlain(dir);
