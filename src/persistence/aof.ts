@@ -492,9 +492,9 @@ export class AppendOnlyFile {
   finalSync(flags: ShutdownFlags): string | null {
     const { config, directory, log, native } = this.#deps;
     const firstRewriteRuns = this.#state.mode === 'waiting' && this.#state.rewriting;
+    // A server that has not asked for an AOF stops as one without would. Its final snapshot retires the old AOF.
+    const isSaved = directory.use.setting === 'default' && config.value('save').length > 0;
     if (firstRewriteRuns) {
-      // A server that has not asked for an AOF stops as one without would. Its final snapshot retires the old AOF.
-      const isSaved = directory.use.setting === 'default' && config.value('save').length > 0;
       if (!flags.has('force') && !isSaved) return 'Writing initial AOF';
       log.warning('Writing initial AOF. Exit anyway.');
     }
@@ -504,8 +504,11 @@ export class AppendOnlyFile {
     }
     if (this.#state.mode === 'off' || firstRewriteRuns) return null;
     // If `dir` has changed or the directory was deleted, the next start would not find the open files.
-    if (!flags.has('nosave') && !this.#claim() && this.#store.displaced)
-      return 'Error trying to write the AOF';
+    if (!flags.has('nosave') && !this.#claim() && this.#store.displaced) {
+      if (!isSaved) return 'Error trying to write the AOF';
+      this.#step({ type: 'disable' });
+      return null;
+    }
     if (this.#state.mode === 'on') {
       log.notice('Calling fsync() on the AOF file.');
       if (native.aof.sync()) return null;

@@ -36,6 +36,7 @@ import {
   recordName,
   recordPath,
   snapshotPath,
+  writtenAt,
 } from './choice/facts.js';
 import type { RdbHeader } from './choice/rdb-header.js';
 import { covers, formatRecord, type Line, matchingLines, NO_AOF, retired } from './choice/record.js';
@@ -99,12 +100,13 @@ export class DataDirectory {
   /** Changes no file. @throws ServerError if an operator has to choose. */
   choose(vouched: DataFile | null): ChosenFile {
     const place = placeOf(this.config);
-    const [record, snapshot, found] = readAtStart(
+    const [record, recorded, snapshot, found] = readAtStart(
       place,
-      () => [readRecord(place), findSnapshot(place), findAof(place)] as const,
+      () => [readRecord(place), writtenAt([recordPath(place)]), findSnapshot(place), findAof(place)] as const,
     );
     const aof = found && { ...found, isLocked: this.isAofOfAnother(place) };
-    const choice = chooseDataFile({ snapshot, aof, record, setting: this.use.setting, vouched });
+    const wasAofSaved = this.config.value('save').length > 0 && recorded >= (aof?.written ?? 0);
+    const choice = chooseDataFile({ snapshot, aof, record, setting: this.use.setting, vouched, wasAofSaved });
     if (choice.kind === 'ambiguous') throw ambiguity(place);
     this.#newest = choice.file;
     this.#isAdopted = aof !== null && (record === null ? choice.file === 'aof' : !record.isImplied);
@@ -193,11 +195,17 @@ export class DataDirectory {
     return place.dir === this.#sharedDir || openAddon().isLocked(aofDirectory(place), place.appendfilename);
   }
 
-  /** Keeps an AOF that this server has never seen, as after a change of `dir`, and frees its snapshots from it. */
+  /**
+   * Keeps an AOF that this server has never seen, as after a change of `dir`. Other snapshots lose their records if the AOF
+   * is replaced in that way or is an implied one, so that a server can load them by themselves.
+   */
   #takeOver(place: Place): void {
-    if (this.#ownDirs.has(place.dir)) return;
-    if (findAof(place)?.isUnused === false) keepUnloaded(place.dir, pathsOf(place, 'aof'), this.log);
-    for (const dbfilename of pairedSnapshots(place).filter((name) => name !== place.dbfilename))
+    const isKnown = this.#ownDirs.has(place.dir);
+    if (isKnown && !this.#isImplied(place)) return;
+    if (!isKnown && findAof(place)?.isUnused === false)
+      keepUnloaded(place.dir, pathsOf(place, 'aof'), this.log);
+    const ours = [place.dbfilename, ...(isKnown ? [this.#firstName, this.config.str('dbfilename')] : [])];
+    for (const dbfilename of pairedSnapshots(place).filter((name) => !ours.includes(name)))
       rmSync(toPath(recordPath({ ...place, dbfilename })), { force: true });
     this.#ownDirs.add(place.dir);
     if (place.dir === this.#sharedDir) this.#sharedDir = null;

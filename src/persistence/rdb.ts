@@ -99,6 +99,8 @@ export class Rdb {
   #saves = 0;
   /** A full sync has replaced the data since the last save. */
   #replaced = false;
+  /** The unsaved changes that the AOF's replay has counted. */
+  #replayed = 0;
   #predatesSync = false;
   #received: { name: string; path: string } | null = null;
   #state = NO_SAVE;
@@ -124,7 +126,12 @@ export class Rdb {
 
   /** Nothing has changed since the start or the last save. */
   get isCurrent(): boolean {
-    return !this.#replaced && this.#unsaved === 0;
+    return !this.#replaced && this.#unsaved === this.#replayed;
+  }
+
+  /** The start has loaded the AOF. */
+  replayed(): void {
+    this.#replayed = this.#unsaved;
   }
 
   /** Of `dbfilename`. */
@@ -162,6 +169,7 @@ export class Rdb {
     this.#deps.log.notice('DB saved on disk');
     native.rdb.markSaved(Number.MAX_SAFE_INTEGER);
     this.#replaced = false;
+    this.#replayed = 0;
     this.#predatesSync = false;
     this.#lastSave = saveTime();
     this.#step({ type: 'saved-in-foreground' });
@@ -359,6 +367,7 @@ export class Rdb {
           log.notice('DB saved on disk');
           native.rdb.markSaved(changes);
           this.#replaced = false;
+          this.#replayed = 0;
           this.#predatesSync = false;
           this.#lastSave = saveTime();
           return;

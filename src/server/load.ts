@@ -23,6 +23,7 @@ export async function loadFile(
   const { aof, cluster, node, rdb, replication } = server;
   const isFromAof = chosen.file === 'aof' && (await aof.start.load(chosen, sections));
   if (server.ended) return;
+  if (isFromAof) rdb.replayed();
   if (!isFromAof) {
     cluster?.configureReplica();
     replication.restoring();

@@ -46,6 +46,8 @@ export interface Facts {
   readonly aof: AofFacts | null;
   readonly record: OrderRecord | null;
   readonly setting: AofSetting;
+  /** The server has save points, and the AOF has not been written since the record, as after a clean stop. */
+  readonly wasAofSaved: boolean;
   /** The file in which a node's own state says that it left its data. */
   readonly vouched: DataFile | null;
 }
@@ -79,17 +81,23 @@ const newer = (snapshot: SnapshotFacts, aof: AofFacts): DataFile | null =>
 export const haveSameData = ({ aofAtSave }: SnapshotFacts, aof: AofFacts): boolean =>
   aofAtSave?.wasOn === true && aofAtSave.seal === aof.seal;
 
-function guess({ snapshot, record, setting, vouched }: Facts, aof: AofFacts): DataFile | null {
+function guess({ snapshot, record, setting, vouched, wasAofSaved }: Facts, aof: AofFacts): DataFile | null {
   if (record === null && vouched !== null && snapshot !== null) return vouched;
   // Valkey, or a release that keeps no record, has run since.
   const isVoid = record === null || (snapshot?.isSalted === false && snapshot.began >= record.date);
   if (setting === 'no' || (setting === 'none' && !isVoid)) return 'snapshot';
-  if (aof.isDamaged || !snapshot?.hasData) return 'aof';
-  if (aof.isUnused) return 'snapshot';
-  if (snapshot.isOfNeighbour && setting === 'yes') return 'aof';
-  if (!isVoid && !snapshot.isOfNeighbour) return null;
   const usual = setting === 'yes' || setting === 'implied' ? 'aof' : 'snapshot';
-  return newer(snapshot, aof) ?? usual;
+  if (snapshot === null) return 'aof';
+  const evidence = newer(snapshot, aof);
+  // A plain server of another program has abandoned the AOF, or this one could not write the record.
+  const isAbandoned = isVoid
+    ? usual === 'snapshot'
+    : snapshot.aofAtSave?.seal === aof.seal && !snapshot.isOfNeighbour;
+  if (isAbandoned && evidence === 'snapshot') return 'snapshot';
+  if (aof.isDamaged || !snapshot.hasData) return 'aof';
+  if (aof.isUnused) return 'snapshot';
+  if (snapshot.isOfNeighbour && setting === 'yes' && !wasAofSaved) return 'aof';
+  return isVoid || snapshot.isOfNeighbour ? (evidence ?? usual) : null;
 }
 
 function newerByContents({ aofAtSave, mark }: SnapshotFacts, aof: AofFacts): DataFile | null {

@@ -80,7 +80,7 @@ function ifReadable<T>(read: () => T): T | null {
 const statOf = (path: string): Stats | null => ifReadable(() => statSync(toPath(path)));
 const holdsData = (path: string): boolean => hasData(path, statOf(path)?.size ?? 0);
 
-const writtenAt = (paths: readonly string[]): number =>
+export const writtenAt = (paths: readonly string[]): number =>
   Math.max(0, ...paths.map((path) => statOf(path)?.mtimeMs ?? 0)) / 1000;
 
 export const namesInAofDirectory = (place: Place): string[] =>

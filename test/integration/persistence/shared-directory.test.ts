@@ -6,6 +6,7 @@ import { KvasirProcess } from '../../support/kvasir-process.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
 const PLAIN = ['--save', '3600 1'];
+const PROTECTED = [...PLAIN, '--enable-protected-configs', 'yes'];
 const AOF_ONLY = ['--appendonly', 'yes', '--save', ''];
 
 async function start(dir: string, options: string[]) {
@@ -54,13 +55,28 @@ test.each(['--appendfilename', '--appenddirname'])(
 test("a server that moves into a stopped one's directory keeps that AOF, and leaves it its snapshot", async () => {
   const dir = temporaryDirectory();
   await run(dir, PLAIN, ['SET', 'resident', '1']);
-  const options = [...PLAIN, '--enable-protected-configs', 'yes'];
   const move = ['CONFIG', 'SET', 'dbfilename', 'moved.rdb', 'dir', dir];
-  await run(temporaryDirectory(), options, ['SET', 'moved', '1'], move);
+  await run(temporaryDirectory(), PROTECTED, ['SET', 'moved', '1'], move);
   expect(await run(dir, PLAIN)).toEqual(['resident']);
   expect(await run(dir, [...PLAIN, '--dbfilename', 'moved.rdb'])).toEqual(['moved']);
   const [kept = ''] = readdirSync(join(dir, 'unloaded'));
   expect(await run(join(dir, 'unloaded', kept), AOF_ONLY)).toEqual(['resident']);
+});
+
+test("a server that moves into a running one's directory saves at its stop", async () => {
+  const dir = temporaryDirectory();
+  await start(dir, PLAIN);
+  const move = ['CONFIG', 'SET', 'dbfilename', 'moved.rdb', 'dir', dir];
+  await run(temporaryDirectory(), PROTECTED, ['SET', 'moved', '1'], move);
+  expect(await run(dir, [...PLAIN, '--dbfilename', 'moved.rdb'])).toEqual(['moved']);
+});
+
+test('a snapshot that a stop has saved under another name does not follow the AOF', async () => {
+  const dir = temporaryDirectory();
+  await run(dir, PROTECTED, ['SET', 'saved', '1'], ['CONFIG', 'SET', 'dbfilename', 'backup.rdb']);
+  expect(await run(dir, PLAIN, ['DEL', 'saved'], ['SET', 'later', '1'])).toEqual(['saved']);
+  expect(await run(dir, [...PLAIN, '--dbfilename', 'backup.rdb'])).toEqual(['saved']);
+  expect(await run(dir, PLAIN)).toEqual(['later']);
 });
 
 test('after a clean stop, commands that a new setting makes invalid do not stop the start', async () => {

@@ -38,7 +38,7 @@ function outcome({ snapshot, aof, ...rest }: Changes): string {
   const choice = chooseDataFile({
     snapshot: snapshot === null ? null : { ...SNAPSHOT, ...snapshot },
     aof: aof === null ? null : { ...AOF, ...aof },
-    ...{ record: null, setting: 'yes', vouched: null, ...rest },
+    ...{ record: null, setting: 'yes', vouched: null, wasAofSaved: false, ...rest },
   });
   return choice.kind === 'ambiguous' ? 'refusal' : `${choice.file}${choice.kind === 'guessed' ? '?' : ''}`;
 }
@@ -88,6 +88,22 @@ test.each<[string, Changes, string]>([
   [
     "a neighbour's later snapshot, on a plain server",
     { setting: 'default', snapshot: { isOfNeighbour: true, began: 950, written: 950 }, ...OTHERS },
+    'snapshot?',
+  ],
+  [
+    'an empty snapshot that is later, on a plain server',
+    { setting: 'default', snapshot: { hasData: false, began: 950, written: 950 } },
+    'snapshot?',
+  ],
+  [
+    'a damaged AOF that is earlier, on a plain server',
+    { setting: 'default', snapshot: { began: 950, written: 950 }, aof: { mark: NO_AOF, isDamaged: true } },
+    'snapshot?',
+  ],
+  ['a save that could not write the record', { ...saved(false, 'all'), ...OTHERS }, 'snapshot?'],
+  [
+    "a neighbour's snapshot since a clean stop",
+    { wasAofSaved: true, snapshot: { isOfNeighbour: true, began: 950, written: 950 }, ...OTHERS },
     'snapshot?',
   ],
   ['an unused AOF', { aof: { isUnused: true }, ...OTHERS }, 'snapshot'],
