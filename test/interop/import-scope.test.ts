@@ -79,3 +79,13 @@ test.each([
   await run(target.client, 'SELECT 0');
   expect(await target.client.send('DBSIZE')).toBe(commands[0] === 'FLUSHDB' ? 0 : 1);
 });
+
+test.each(['FLUSHDB', 'SWAPDB 1 0'])("a followed %s keeps the target's own index", async (command) => {
+  const [source, target] = await startPair();
+  await run(source.client, 'HSET book:1 title old');
+  await run(target.client, 'FT.CREATE books PREFIX 1 book: SCHEMA title TEXT');
+  const following = await startFollowing(source.address, target.address);
+  await run(source.client, command);
+  expect(await following.ended).toMatchObject({ code: 1, output: expect.stringContaining('index "books"') });
+  expect(await target.client.send('FT._LIST')).toEqual(['books']);
+});

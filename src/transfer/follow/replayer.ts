@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { monotonicMs } from '../../base/clock.js';
+import { printable } from '../../base/printable.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { hasRecentFixes } from '../../base/valkey-versions.js';
 import type { Argument } from '../../client/connection.js';
@@ -296,6 +297,13 @@ export class Replayer {
       if (this.db > 0 && (writer.policy.onlyDatabaseZero || !(await writer.target.hasDatabase(this.db))))
         return;
       writer.skippedKeys(this.db).clear();
+    }
+    for (const db of name === 'swapdb' ? words.slice(1).map(Number) : [this.db]) {
+      const index = await writer.indexes.findOwn(db);
+      if (index !== undefined)
+        throw new ToolError(
+          `The source ran ${name.toUpperCase()}, which would affect the target's own search index "${printable(index)}".`,
+        );
     }
     await writer.target.each((shard) => shard.ask(words, name === 'swapdb' ? 0 : this.db));
   }

@@ -56,6 +56,14 @@ export class IndexCopier {
     return this.#last;
   }
 
+  /** The name of an index that the target has in a database, and that was not created here. */
+  async findOwn(db: number): Promise<string | undefined> {
+    const names = await this.target.shards[0]!.request(['FT._LIST'], db);
+    return Array.isArray(names)
+      ? names.map(text).find((name) => !this.#created.has(`${db} ${name}`))
+      : undefined;
+  }
+
   async #run(db: number, record: string): Promise<void> {
     const words = decodeStrings(record);
     const [command = ''] = words;
