@@ -7,7 +7,7 @@ import type { Log } from '../base/log.js';
 import { readTextFile } from '../base/text-file.js';
 import type { Config } from '../config/config.js';
 import { writeAclFile } from './file.js';
-import { DEFAULT_USER, hashPassword } from './user.js';
+import { DEFAULT_USER } from './user.js';
 
 export interface UsersToStore {
   readonly lines: readonly string[];
@@ -16,6 +16,11 @@ export interface UsersToStore {
 }
 
 const isDefaultLine = (line: string): boolean => line.startsWith(`user ${DEFAULT_USER} `);
+const defaultHashes = (lines: readonly string[]): string =>
+  lines
+    .find(isDefaultLine)
+    ?.match(/ #\w{64}/g)
+    ?.join('') ?? '';
 const textOf = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join('');
 
 export class StoredUsers {
@@ -23,6 +28,8 @@ export class StoredUsers {
   nextPassword: string;
   /** The file's text as we left it, and the users that it gives, as ACL SAVE would write them. */
   #known: { readonly text: string; readonly lines: readonly string[] } = { text: '', lines: [] };
+  /** The default user's passwords at the last load or ACL SAVE. The operator may rely on the file for them. */
+  #givenHashes = '';
 
   constructor(private readonly deps: { readonly config: Config; readonly log: Log }) {
     this.nextPassword = deps.config.str('requirepass');
@@ -41,6 +48,7 @@ export class StoredUsers {
   /** The server now has the users of this text. */
   loaded(text: string, users: UsersToStore): void {
     const hasDefault = new RegExp(`^\\s*user ${DEFAULT_USER}(\\s|$)`, 'm').test(text);
+    this.#givenHashes = hasDefault ? defaultHashes(users.lines) : '';
     this.#known = { text, lines: users.lines.filter((line) => hasDefault || !isDefaultLine(line)) };
   }
 
@@ -48,9 +56,13 @@ export class StoredUsers {
   save({ lines }: UsersToStore): boolean {
     const text = textOf(lines);
     const error = writeAclFile(this.#path, text);
-    if (error === null) this.#known = { text, lines };
-    else this.deps.log.warning(error);
-    return error === null;
+    if (error !== null) {
+      this.deps.log.warning(error);
+      return false;
+    }
+    this.#known = { text, lines };
+    this.#givenHashes = defaultHashes(lines);
+    return true;
   }
 
   /** Writes the users if they have changed, unless that would overwrite an edit. A failure only warns. */
@@ -67,18 +79,13 @@ export class StoredUsers {
   }
 
   /**
-   * A line that repeats `requirepass` would override a later edit of that. It stays only while the next start would
-   * otherwise have no password, or one that the line has revoked.
+   * A line that repeats `requirepass` would override a later edit of that. So it goes once the next start would
+   * have that password anyway, unless the operator has put it there.
    */
-  #needsDefaultLine({ isDefaultImplied }: UsersToStore): boolean {
-    if (!isDefaultImplied) return true;
-    if (this.nextPassword === this.deps.config.str('requirepass')) return false;
-    const stored = this.#known.lines.find(isDefaultLine)?.split(' ');
-    return (
-      stored !== undefined &&
-      !stored.includes('nopass') &&
-      !stored.includes(`#${hashPassword(this.nextPassword)}`)
-    );
+  #needsDefaultLine({ isDefaultImplied, lines }: UsersToStore): boolean {
+    if (!isDefaultImplied || (this.#givenHashes !== '' && this.#givenHashes === defaultHashes(lines)))
+      return true;
+    return this.nextPassword !== this.deps.config.str('requirepass') && this.#known.lines.some(isDefaultLine);
   }
 
   /** Returns why the file does not have the text, or null. */

@@ -22,7 +22,9 @@ export function bgSave({ server }: CommandCall, args: string[]): Reply {
   if (args.length > 2 || (option !== undefined && option !== 'schedule' && option !== 'cancel')) {
     return new ErrorReply('ERR syntax error');
   }
-  return replied(option === 'cancel' ? server.rdb.cancel() : server.rdb.request(option === 'schedule'));
+  // The rewrite of an AOF that nobody has asked for is no reason to refuse.
+  const maySchedule = option === 'schedule' || server.aof.isByDefault;
+  return replied(option === 'cancel' ? server.rdb.cancel() : server.rdb.request(maySchedule));
 }
 
 /** BGREWRITEAOF */

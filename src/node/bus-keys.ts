@@ -98,8 +98,10 @@ function currentKeys({ config, mayReplicate, passwordsOf }: BusKeyDependencies):
   const [primaryauth, requirepass] = [config.str('primaryauth'), config.str('requirepass')];
   const accepted = passwordsOf(DEFAULT_USER);
   // ACL rules may have taken that password from the default user.
-  const isValid =
+  const isAccepted =
     accepted !== null && (accepted.length === 0 || accepted.includes(hashPassword(requirepass)));
+  // Where replicas have a password of their own, that of an application or of a disabled user admits no node.
+  const isValid = isAccepted && (primaryauth === '' || (accepted.length > 0 && mayReplicate(DEFAULT_USER)));
   const keys = [primaryauth, isValid ? requirepass : ''].filter((password) => password !== '').map(keyOf);
   // A default user who needs no password but cannot replicate does not open the bus to other hosts.
   const isOpen =

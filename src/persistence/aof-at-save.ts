@@ -2,6 +2,7 @@
  * Brings the writes that a snapshot has to the disk in the AOF too, before the snapshot is installed. Otherwise a power loss
  * could leave the record naming an AOF that is behind it.
  */
+import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Cancel } from '../base/file-steps.js';
 import type { AofBinding } from '../native/aof.js';
 import type { HeaderField } from '../native/rdb.js';
@@ -39,11 +40,11 @@ export class AofAtSave {
   }
 
   /** `done` may be called at once. */
-  whenSynced(done: (coverage: Coverage) => void): Cancel {
+  whenSynced(boundary: ErrorBoundary, done: (coverage: Coverage) => void): Cancel {
     let timer: NodeJS.Timeout | undefined;
     const check = (): void => {
       const coverage = this.#poll();
-      if (coverage === null) timer = setTimeout(check, POLL_MS);
+      if (coverage === null) timer = setTimeout(boundary.wrap('a save', 'stop', check), POLL_MS);
       else done(coverage);
     };
     check();

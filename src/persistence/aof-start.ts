@@ -1,4 +1,5 @@
 /** The AOF at start-up: locks it, loads it if it is the newer file, and opens or creates it. */
+import { toPath } from '../base/bytes.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import type { Config } from '../config/config.js';
@@ -12,9 +13,9 @@ import {
   type RdbPart,
 } from './aof-load.js';
 import type { AofStore, BaseFormat } from './aof-store.js';
-import { aofDirectory, type FoundAof, placeOf } from './choice/facts.js';
+import { aofDirectory, type FoundAof, placeOf, snapshotPath } from './choice/facts.js';
 import type { ChosenAof, DataDirectory } from './data-directory.js';
-import { isForbidden } from './file-contents.js';
+import { isForbidden, sizeOf } from './file-contents.js';
 import type { SlotsInFiles } from './slots-in-files.js';
 import { isGivenUp, type SnapshotJob, type SnapshotOutcome } from './snapshot-jobs.js';
 
@@ -64,6 +65,8 @@ export function loadDependencies(
 export class AofStart {
   /** `torn`: the files ended within a command or transaction. Null: they were not loaded. */
   loaded: 'whole' | 'torn' | null = null;
+  /** The increments have not been read. */
+  isUnchecked = false;
   #firstBase: SnapshotJob | null = null;
   #isCancelled = false;
 
@@ -87,7 +90,7 @@ export class AofStart {
     if (claim === 'busy')
       throw new ServerError('ERR_KVASIR_LOAD', 'The append-only file is in use by another server.');
     if (this.#isOptional && (claim === 'failed' || isForbidden(aofDirectory(placeOf(this.deps.config)))))
-      this.#goWithout();
+      this.goWithout();
     else if (claim === 'failed') throw new AofFatal();
   }
 
@@ -96,13 +99,15 @@ export class AofStart {
    * snapshot will do, it returns false and leaves the server empty.
    * @throws ServerError, after logging why.
    */
-  async load({ aof: found, twin }: ChosenAof, sections?: AofSections): Promise<boolean> {
+  async load({ aof: found, twin }: ChosenAof, mayUseTwin: boolean, sections?: AofSections): Promise<boolean> {
     const { config, directory, log } = this.deps;
     const isReadOnly = !config.bool('appendonly');
     const { setting } = directory.use;
     // A change of `rename-command`, `databases` or `cluster-enabled` can make past commands invalid.
     const mayFail = setting === 'no' || (setting !== 'yes' && twin !== null);
     const deps = { ...loadDependencies(this.deps, this.store, true, mayFail), isReadOnly, sections };
+    if (twin !== null && mayUseTwin && (await this.#loadTwin(found))) return true;
+    if (this.#isCancelled) return false;
     const began = performance.now();
     const loaded = await (isReadOnly ? this.#loadUnlocked(found, deps) : this.#loadOwn(deps));
     // If the server closed during the load, the lock is released and another server may own the files.
@@ -120,12 +125,40 @@ export class AofStart {
     return true;
   }
 
+  /**
+   * Loads the snapshot that has the AOF's data, as a base. That is faster than a replay, and keeps the keys' use counts. The
+   * AOF goes on, and is rewritten because nothing has checked it.
+   */
+  async #loadTwin({ manifest, mark }: FoundAof): Promise<boolean> {
+    const { config, directory, log, native, loadRdb } = this.deps;
+    if (directory.use.setting !== 'default' || !config.bool('appendonly') || manifest === null) return false;
+    const path = snapshotPath(placeOf(config));
+    const began = performance.now();
+    native.aof.setLoading(true, sizeOf(path) ?? 0);
+    const end = await loadRdb(toPath(path), false, true);
+    if (this.#isCancelled) return false;
+    native.aof.setLoading(false, 0);
+    if (end === null) {
+      loadDependencies(this.deps, this.store, false).clear();
+      return false;
+    }
+    this.#openManifest();
+    this.loaded = 'whole';
+    this.isUnchecked = mark.length > 0;
+    this.store.baseSize = this.store.files.size(this.store.manifest.files[0]!.name) ?? 0;
+    log.notice(`DB loaded from disk: ${((performance.now() - began) / 1000).toFixed(3)} seconds`);
+    return true;
+  }
+
+  #openManifest(): void {
+    this.store.readManifest();
+    this.store.upgrade();
+    this.store.recoverManifest();
+  }
+
   #loadOwn(deps: AofLoadDependencies): Promise<AofLoadResult> {
-    const store = this.store;
-    store.readManifest();
-    store.upgrade();
-    store.recoverManifest();
-    return loadAof(store.manifest, deps);
+    this.#openManifest();
+    return loadAof(this.store.manifest, deps);
   }
 
   async #loadUnlocked(
@@ -160,7 +193,7 @@ export class AofStart {
     } catch (error) {
       if (this.#isCancelled) return;
       if (!this.#isOptional || !(error instanceof AofFatal)) throw error;
-      return this.#goWithout();
+      return this.goWithout();
     }
     this.opened();
     store.deleteHistory();
@@ -175,11 +208,11 @@ export class AofStart {
     return this.deps.directory.use.setting === 'default';
   }
 
-  #goWithout(): void {
+  goWithout(cause = 'The AOF cannot be written', remedy = 'Make dir writable'): void {
     const { config, log } = this.deps;
     log.warning(
-      'WARNING: The AOF cannot be written, so the server runs without one, and a crash loses the writes since the last ' +
-        'save. Make dir writable, or set appendonly no.',
+      `WARNING: ${cause}, so the server runs without one, and a crash loses the writes since the last save. ` +
+        `${remedy}, or set appendonly no.`,
     );
     config.assign('appendonly', 'no');
     config.presets.delete('appendonly');

@@ -427,6 +427,16 @@ export class AofStore {
     this.#closedSize = 0;
   }
 
+  /** Needs no disk space. An empty manifest stands for no AOF, so emptying it commits. */
+  deleteAll(): void {
+    const { files } = this;
+    const manifest = `${this.#name}.manifest`;
+    if (files.truncate(manifest, 0) !== null || !files.sync(manifest)) return;
+    for (const name of files.parts()) files.remove(files.inside(name));
+    this.#manifest = Manifest.empty;
+    this.#directory.forgetAof(this.#place);
+  }
+
   dropTemporaryIncrement(): void {
     const name = this.files.temporaryIncrement;
     this.#native.aof.discard();

@@ -6,6 +6,7 @@
  * native/core/persist/aof/aof_writer.h writes the increments.
  */
 
+import { constants } from 'node:os';
 import { check } from '../base/check.js';
 import { sleep } from '../base/timers.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
@@ -35,6 +36,8 @@ export interface AofDependencies extends AofStartDependencies {
   readonly saving: () => boolean;
   /** The data set is partly loaded, or a script is partly executed. */
   readonly isDatasetInconsistent: () => boolean;
+  /** Starts or schedules a background save. */
+  readonly save: () => void;
   /** Ends the server. */
   readonly fatal: () => void;
 }
@@ -129,6 +132,11 @@ export class AppendOnlyFile {
   /** CONFIG RESETSTAT */
   resetStats(): void {
     this.#rewrites = 0;
+  }
+
+  /** It is on only because the server has save points. */
+  get isByDefault(): boolean {
+    return this.#deps.directory.use.setting === 'default' && this.#deps.config.presets.has('appendonly');
   }
 
   get rewriting(): boolean {
@@ -357,6 +365,10 @@ export class AppendOnlyFile {
     const { config, native, saving, isDatasetInconsistent } = this.#deps;
     const { mode, scheduled, rewriting } = this.#state;
     check(mode !== 'waiting' || rewriting || scheduled, 'an AOF without a base has a rewrite under way');
+    if (mode !== 'off' && !isDatasetInconsistent() && this.#yieldsDisk) {
+      this.#giveUp();
+      return;
+    }
     if (rewriting || (mode === 'off' && !scheduled) || isDatasetInconsistent()) return;
     this.#step({
       type: 'tick',
@@ -369,6 +381,21 @@ export class AppendOnlyFile {
       minSize: config.int('auto-aof-rewrite-min-size'),
     });
     this.#releaseIfUnused();
+  }
+
+  get #yieldsDisk(): boolean {
+    const { config, native } = this.#deps;
+    if (!this.isByDefault || config.bool('durable-replication')) return false;
+    return [constants.errno.ENOSPC, constants.errno.EDQUOT].includes(native.aof.state().error);
+  }
+
+  /** Frees the disk for snapshots, which may have been all that it was sized for. */
+  #giveUp(): void {
+    this.#deps.native.aof.discard();
+    this.#step({ type: 'disable' });
+    this.#store.deleteAll();
+    this.start.goWithout('The disk is too full for the AOF', 'Free some space and set appendonly yes');
+    this.#deps.save();
   }
 
   #obstacles() {

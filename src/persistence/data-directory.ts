@@ -182,6 +182,16 @@ export class DataDirectory {
   /** `dbfilename` has left this name. A snapshot that was saved under it is a copy, which a server loads by itself. */
   leave(place: Place): void {
     if (place.dbfilename === this.#firstName || !this.#isRecordOurs(place)) return;
+    this.#removeRecord(place);
+  }
+
+  /** The AOF has been deleted. */
+  forgetAof(place: Place): void {
+    this.#newest = 'snapshot';
+    this.#removeRecord(place);
+  }
+
+  #removeRecord(place: Place): void {
     try {
       rmSync(toPath(recordPath(place)), { force: true });
     } catch (error) {

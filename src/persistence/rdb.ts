@@ -7,6 +7,7 @@
 
 import { toPath } from '../base/bytes.js';
 import { check } from '../base/check.js';
+import type { ErrorBoundary } from '../base/error-boundary.js';
 import { type Cancel, runInBackground, runNow } from '../base/file-steps.js';
 import { parseCpuList } from '../config/cpu-list.js';
 import { joinPath, tempTagFor } from '../config/directory.js';
@@ -54,6 +55,7 @@ export interface RdbDependencies extends RdbLoaderDependencies {
   history: () => ReplicationFields | null;
   /** The append-only file is being rewritten, which a background save has to wait for. */
   rewriting: () => boolean;
+  boundary: ErrorBoundary;
   directory: DataDirectory;
   /** Tells the AOF of a save that begins. */
   beginSave: () => AofAtSave;
@@ -387,7 +389,7 @@ export class Rdb {
   #installation({ place, temporaryPath }: SaveFiles, aof: AofAtSave): Install {
     return (done) => {
       let cancelSteps: Cancel | undefined;
-      const cancelWait = aof.whenSynced((coverage) => {
+      const cancelWait = aof.whenSynced(this.#deps.boundary, (coverage) => {
         cancelSteps = runInBackground(
           this.#deps.directory.installSnapshot(place, temporaryPath, coverage),
           done,

@@ -21,7 +21,9 @@ export async function loadFile(
   sections: AofSections | undefined,
 ): Promise<void> {
   const { aof, cluster, node, rdb, replication } = server;
-  const isFromAof = chosen.file === 'aof' && (await aof.start.load(chosen, sections));
+  // A node also reads offsets and the states of slots from its AOF.
+  const mayUseTwin = node === null && sections === undefined;
+  const isFromAof = chosen.file === 'aof' && (await aof.start.load(chosen, mayUseTwin, sections));
   if (server.ended) return;
   if (isFromAof) rdb.replayed();
   if (!isFromAof) {
@@ -37,4 +39,5 @@ export async function loadFile(
     replication.restored(chosen.twin.position);
   }
   if (!server.ended && sections === undefined) await aof.start.open();
+  if (!server.ended && aof.start.isUnchecked && aof.hasBase) aof.request();
 }

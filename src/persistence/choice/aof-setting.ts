@@ -41,6 +41,13 @@ export function configureAof(config: Config, kind: ServerKind): AofUse {
     // CONFIG REWRITE records it, so that a later change of `save` does not turn the AOF off.
     config.presets.add('appendonly');
   }
+  // A replica must outlast the moment in which this AOF fills the disk.
+  if (
+    setting === 'default' &&
+    !config.bool('durable-replication') &&
+    !config.wasLoaded('replica-ignore-disk-write-errors')
+  )
+    config.derive('replica-ignore-disk-write-errors', 'yes');
   if (config.directory.scratch === null && !config.wasLoaded('appendfilename')) {
     const place = placeOf(config);
     config.assign(

@@ -7,7 +7,7 @@ import { addressOf, parseGroup } from '../../client/cluster/group.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { requireDataServer } from '../../client/info.js';
 import type { DataRecord } from '../../native/import.js';
-import type { Policy } from '../policy.js';
+import { deletes, type Policy } from '../policy.js';
 import { Findings, type Report } from '../report.js';
 import type { Deployment } from '../server/deployment.js';
 import { describeKey, hasExpired, NO_DEADLINE } from '../server/key-state.js';
@@ -189,9 +189,10 @@ async function findMissing(
 async function checkServers(
   source: Deployment | null,
   target: Deployment | null,
-  { database }: Policy,
+  policy: Policy,
   report: Report,
 ): Promise<void> {
+  const { database } = policy;
   for (const side of [source, target]) {
     await side?.each(async (shard) => requireDataServer(shard.name, await shard.info('default')));
     await side?.requireAgreement();
@@ -200,6 +201,8 @@ async function checkServers(
   if (database === undefined) await source?.each(requireAllDatabases);
   const sources = await source?.each(async (shard) => (await sourceReplication(shard)).master_replid);
   if (target === null) return;
+  // The undo copy would lack those databases, and restoring it would delete them.
+  if (database === undefined && deletes(policy)) await target.each(requireAllDatabases);
   if (target.version < OLDEST_TARGET)
     throw new ToolError(`The target must be Kvasir, Valkey, or Redis ${OLDEST_TARGET} or later.`);
   await target.each(async (shard) => {

@@ -108,3 +108,19 @@ test.each(['yes', 'no'])(
     expect(await loginsAfterCrash('default any', 'default secret')).toEqual(['default secret']);
   },
 );
+
+test("the default user's line stays when requirepass leaves the configuration", async () => {
+  const { config, run, loginsAfterCrash } = await start(
+    'user default on >kept ~* &* +@all\n',
+    'requirepass kept',
+  );
+  await run('AUTH kept', 'ACL SETUSER shop');
+  writeFileSync(config, readFileSync(config, 'latin1').replace('requirepass kept', ''));
+  expect(await loginsAfterCrash('default any', 'default kept')).toEqual(['default kept']);
+});
+
+test('a change of the password lasts without CONFIG REWRITE', async () => {
+  const { run, loginsAfterCrash } = await start('', 'requirepass old');
+  await run('AUTH old', 'ACL SETUSER default >new', 'CONFIG SET requirepass new');
+  expect(await loginsAfterCrash('old', 'new')).toEqual(['new']);
+});

@@ -70,6 +70,19 @@ describe.skipIf(!mounted)('a full disk', () => {
   const temporary = () =>
     (readdirSync(directory, { recursive: true }) as string[]).filter((name) => /temp-/.test(name));
 
+  test('an AOF that was not asked for gives way to the snapshots', async () => {
+    await start('--save', '3600 1');
+    for (let i = 0; i < 2 * DISK_MB * 10; i++)
+      await expect.poll(() => client.send('SET', 'key', value())).toBe('OK');
+    await server.logged(/The disk is too full for the AOF.*DB saved on disk/s);
+    await server.kill();
+    await start('--save', '3600 1');
+    expect(await client.send('SET', 'later', 1)).toBe('OK');
+    await server.kill();
+    await start('--save', '3600 1');
+    expect(await client.send('DBSIZE')).toBe(2);
+  });
+
   test('BGSAVE fails cleanly, and with save points writes are refused until one succeeds', async () => {
     await start('--save', '3600 1000000', '--appendonly', 'no');
     for (let i = 0; i < 20; i++) expect(await write()).toBe('OK');

@@ -1,5 +1,5 @@
 /** Servers that use one directory, at once or in turn, each keep their own data. */
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { KvasirProcess } from '../../support/kvasir-process.js';
@@ -84,8 +84,9 @@ test('after a clean stop, commands that a new setting makes invalid do not stop 
   const used = ['SELECT 9', 'SET gone 1', 'DEL gone', 'SELECT 0', 'SET kept 1'];
   await run(dir, PLAIN, ...used.map((line) => line.split(' ')));
   const smaller = [...PLAIN, '--databases', '1'];
+  const server = await KvasirProcess.start(dir, smaller);
+  onTestFinished(() => server.kill());
+  await server.logged(/rewrite finished successfully/);
+  await server.kill();
   expect(await run(dir, smaller)).toEqual(['kept']);
-  rmSync(join(dir, 'dump.rdb'));
-  expect(await run(dir, smaller)).toEqual(['kept']);
-  expect(existsSync(join(dir, 'unloaded'))).toBe(true);
 });

@@ -193,7 +193,7 @@ const CALLS: readonly (readonly [names: string, args: string])[] = [
   ['replconf', 'listening-port 1'],
   ['replicaof slaveof', 'NO ONE'],
   ['client|capa', 'redirect'],
-  ['client|no-evict client|no-touch client|import-source', 'OFF'],
+  ['client|no-evict client|no-limit client|no-touch client|import-source', 'OFF'],
   ['client|reply', 'ON'],
   ['client|kill', 'ID 1000000'],
   ['client|unblock', '1000000'],
