@@ -5,6 +5,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ErrorBoundary } from '../../../src/base/error-boundary.js';
 import { Log } from '../../../src/base/log.js';
+import { NO_PASSWORD } from '../../../src/bus/bus-password.js';
 import { BusSockets } from '../../../src/bus/bus-sockets.js';
 import { lightMessage } from '../../../src/bus/frames.js';
 import { MessageType } from '../../../src/bus/wire/wire.js';
@@ -45,8 +46,9 @@ function start(keys: string[] = []) {
   const config = new Config();
   config.assign('bind', '127.0.0.1');
   const rules = {
-    keys: () => ({ keys, allowsNone: keys.length === 0 }),
-    isProtected: () => false,
+    offered: keys.length === 0 ? [NO_PASSWORD] : keys,
+    shutsOut: () => false,
+    isStored: () => false,
     warn: vi.fn(),
   };
   const sockets = new BusSockets(
