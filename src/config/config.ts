@@ -300,6 +300,7 @@ export class Config implements ValidationContext {
       if (error !== null) return error;
       const names = targets.map(({ parameter }) => parameter.name);
       for (const name of names) this.#setNames.add(name);
+      for (const name of names) this.#derived.delete(name);
       this.logNotApplicable(names);
       return null;
     });

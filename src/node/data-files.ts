@@ -170,9 +170,10 @@ export class DataFiles {
     const counts = found || !config.bool('durable-replication');
     const isFromAof = aof.foundAtStart && counts && vouchesForAof(this.#durability);
     if (intact) this.#leastOffset = least;
-    // Without its AOF, a replica with save points would have reported the offset of its snapshot.
-    if (isFromAof && found && !isControlled() && config.value('save').length > 0) this.#leastOffset = 1;
     const aofOffset = aof.foundAtStart ? native.aof.loadedOffset() : -1;
+    // Without its AOF, a replica with save points would have reported the offset of its snapshot.
+    if (isFromAof && found && !isControlled() && config.value('save').length > 0)
+      this.#leastOffset = Math.max(1, aofOffset);
     const inherited = aof.foundAtStart && aofOffset < 0 ? this.#recoveryOffset : undefined;
     // Releases up to 0.7 wrote offsets only in durable mode. Such an AOF lacks at most its last seconds, but a
     // replica may lack any number of writes.

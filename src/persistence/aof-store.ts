@@ -427,12 +427,11 @@ export class AofStore {
     this.#closedSize = 0;
   }
 
-  /** Needs no disk space. An empty manifest stands for no AOF, so emptying it commits. */
+  /** Needs no disk space. */
   deleteAll(): void {
     const { files } = this;
-    const manifest = `${this.#name}.manifest`;
-    if (files.truncate(manifest, 0) !== null || !files.sync(manifest)) return;
-    for (const name of files.parts()) files.remove(files.inside(name));
+    for (const name of [...files.parts(), `${this.#name}.manifest`]) files.remove(files.inside(name));
+    files.syncDirectory();
     this.#manifest = Manifest.empty;
     this.#directory.forgetAof(this.#place);
   }

@@ -9,6 +9,7 @@
 import { constants } from 'node:os';
 import { check } from '../base/check.js';
 import { sleep } from '../base/timers.js';
+import { findParameter } from '../config/config.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import { AofAtSave } from './aof-at-save.js';
 import { AofFatal } from './aof-files.js';
@@ -136,7 +137,7 @@ export class AppendOnlyFile {
 
   /** It is on only because the server has save points. */
   get isByDefault(): boolean {
-    return this.#deps.directory.use.setting === 'default' && this.#deps.config.presets.has('appendonly');
+    return this.#deps.config.isDerived(findParameter('appendonly')!);
   }
 
   get rewriting(): boolean {
@@ -389,11 +390,16 @@ export class AppendOnlyFile {
     return [constants.errno.ENOSPC, constants.errno.EDQUOT].includes(native.aof.state().error);
   }
 
-  /** Frees the disk for snapshots, which may have been all that it was sized for. */
-  #giveUp(): void {
+  /** Leaves the snapshot as the only data file. */
+  delete(): void {
     this.#deps.native.aof.discard();
     this.#step({ type: 'disable' });
-    this.#store.deleteAll();
+    if (this.holds(placeOf(this.#deps.config).dir)) this.#store.deleteAll();
+  }
+
+  /** Frees the disk for snapshots, which may have been all that it was sized for. */
+  #giveUp(): void {
+    this.delete();
     this.start.goWithout('The disk is too full for the AOF', 'Free some space and set appendonly yes');
     this.#deps.save();
   }
@@ -529,7 +535,9 @@ export class AppendOnlyFile {
       log.warning('Cancelling the running AOF rewrite to shut down');
       this.#running.cancel('shutdown');
     }
-    if (this.#state.mode === 'off' || firstRewriteRuns) return null;
+    // A backup records the last state from the AOF.
+    if (this.#state.mode === 'off' || (firstRewriteRuns && (!isSaved || config.str('backup-to') === '')))
+      return null;
     // If `dir` has changed or the directory was deleted, the next start would not find the open files.
     if (!flags.has('nosave') && !this.#claim() && this.#store.displaced) {
       if (!isSaved) return 'Error trying to write the AOF';

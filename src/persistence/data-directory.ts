@@ -42,7 +42,7 @@ import type { RdbHeader } from './choice/rdb-header.js';
 import { covers, formatRecord, type Line, matchingLines, NO_AOF, retired } from './choice/record.js';
 import { unixTime } from './effects.js';
 import { createLike } from './file-access.js';
-import { isForbidden } from './file-contents.js';
+import { isClosed, isForbidden } from './file-contents.js';
 import { type AofPaths, markOfAof } from './file-marks.js';
 import { replaceFile } from './replace-file.js';
 import { keepUnloaded, UNLOADED } from './unloaded-files.js';
@@ -104,7 +104,9 @@ export class DataDirectory {
       place,
       () => [readRecord(place), writtenAt([recordPath(place)]), findSnapshot(place), findAof(place)] as const,
     );
-    const aof = found && { ...found, isLocked: this.isAofOfAnother(place) };
+    // Another account's directory shows nothing, which is no reason for a server that has not asked for an AOF to stay down.
+    const isForeign = ['default', 'none'].includes(this.use.setting) && isClosed(aofDirectory(place));
+    const aof = found && { ...found, isLocked: isForeign || this.isAofOfAnother(place) };
     const wasAofSaved = this.config.value('save').length > 0 && recorded >= (aof?.written ?? 0);
     const choice = chooseDataFile({ snapshot, aof, record, setting: this.use.setting, vouched, wasAofSaved });
     if (choice.kind === 'ambiguous') throw ambiguity(place);

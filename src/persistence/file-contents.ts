@@ -32,9 +32,14 @@ export function namesIn(directory: string): string[] {
 }
 
 /** Whether the directory exists, and this process may not create files in it. */
-export function isForbidden(directory: string): boolean {
+export const isForbidden = (directory: string): boolean => denies(directory, constants.W_OK | constants.X_OK);
+
+/** Whether the directory exists, and this process may not enter it. */
+export const isClosed = (directory: string): boolean => denies(directory, constants.X_OK);
+
+function denies(directory: string, mode: number): boolean {
   try {
-    accessSync(toPath(directory), constants.W_OK | constants.X_OK);
+    accessSync(toPath(directory), mode);
     return false;
   } catch (error) {
     return ['EACCES', 'EPERM', 'EROFS'].includes(errorCode(error) ?? '');

@@ -131,6 +131,11 @@ export class Rdb {
     return !this.#replaced && this.#unsaved === this.#replayed;
   }
 
+  /** A failed full sync has discarded the data, and nothing has been written since. */
+  get hasOnlyCopy(): boolean {
+    return this.#replaced && this.loader.discarded && this.#unsaved === 0;
+  }
+
   /** The start has loaded the AOF. */
   replayed(): void {
     this.#replayed = this.#unsaved;
@@ -539,7 +544,7 @@ export class Rdb {
     this.#cancelFileSave('shutdown', 'Cancelling the running background save to shut down');
     const wanted = config.value('save').length > 0 && !flags.has('nosave');
     if (!wanted && !flags.has('save')) return null;
-    if (!flags.has('save') && this.#replaced && this.loader.discarded && this.#unsaved === 0) {
+    if (!flags.has('save') && this.hasOnlyCopy) {
       log.notice('Keeping the RDB file, because a failed full sync has left no data to save.');
       return null;
     }

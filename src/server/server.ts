@@ -647,7 +647,11 @@ export class Server implements ServerContext {
           this.group?.beforeFinalSave();
           return null;
         },
-        (flags) => this.aof.finalSync(flags),
+        (flags) => {
+          // An empty AOF that nobody has asked for must not hide the snapshot.
+          if (this.rdb.hasOnlyCopy && this.aof.isByDefault && this.aof.stats.enabled) this.aof.delete();
+          return this.aof.finalSync(flags);
+        },
         (flags, report) => this.rdb.finalSave(flags, report, host.finalSaveInterrupt?.()),
       ],
       onRequested: () => host.onShutdownRequested?.(),

@@ -11,6 +11,7 @@ import { type Context, type Group, isEpisode } from '../interop/differential/gra
 import { redisAdditions } from '../interop/differential/grammar/redis.js';
 import type { Command as GrammarCommand } from '../interop/differential/pair.js';
 import type { Random } from '../interop/differential/random.js';
+import { isIncomparable } from '../interop/differential/versions.js';
 import { bloom } from './bloom-grammar.js';
 import { LARGE_NAMESPACE, NAMESPACES, type Templates } from './dataset.js';
 import { Deadlines, withMirror } from './determinism.js';
@@ -129,7 +130,7 @@ export class Generator {
   #adapt(random: Random, step: GrammarCommand, tag: string): Call[] {
     const args = [...step.args];
     const command = table.resolve(args);
-    if (command === undefined) return [];
+    if (command === undefined || isIncomparable(args)) return [];
     const { arity } = command.spec;
     if (arity > 0 ? args.length !== arity : args.length < -arity) return [];
     const name = command.fullName;

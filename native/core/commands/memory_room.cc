@@ -112,12 +112,10 @@ const char* memory_room_error(const Call& call) {
   return room != SIZE_MAX && room < server_room(call) ? kNoDatabaseRoom : kNoMemoryRoom;
 }
 
-bool obeys_database_limits(const Core& core, const Client& c, const Command& command,
-                           std::span<const Slice> argv) {
+bool obeys_database_limits(const Core& core, const Client& c, const Command& command) {
   if (c.flags.no_limit || origin_of(c) != Origin::kClient || core.is_replica()) return false;
-  // RESTORE-ASKING, from the source of a key-by-key migration.
-  return (command.flags & kCmdAsking) == 0 || !core.keyspace.clustered() ||
-         !core.cluster.importing(static_cast<int>(key_slot(argv[1])));
+  // RESTORE-ASKING, from a key-by-key migration, also one that returns keys to their owner.
+  return (command.flags & kCmdAsking) == 0 || !core.keyspace.clustered();
 }
 
 bool can_evict_from(const Core& core, const Database& db) {
@@ -130,7 +128,7 @@ size_t database_value_limit(const Call& call) {
   const size_t limit = call.db().limit();
   const bool applies = limit != 0 && (call.command.flags & kCmdDenyoom) != 0 && !call.is_replay() &&
                        !call.execution.changed &&
-                       obeys_database_limits(call.core, call.execution.client, call.command, call.argv);
+                       obeys_database_limits(call.core, call.execution.client, call.command);
   return applies ? limit : SIZE_MAX;
 }
 

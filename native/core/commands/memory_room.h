@@ -36,8 +36,7 @@ size_t memory_room(const Call& call, size_t request_bytes);
 const char* memory_room_error(const Call& call);
 
 // Whether database-maxmemory applies to a command that the client has sent, or runs in a script.
-bool obeys_database_limits(const Core& core, const Client& c, const Command& command,
-                           std::span<const Slice> argv);
+bool obeys_database_limits(const Core& core, const Client& c, const Command& command);
 // Whether keys could be evicted from the database for its limit.
 bool can_evict_from(const Core& core, const Database& db);
 // The size above which one value may not be built in the command's database. SIZE_MAX if there is none.

@@ -38,8 +38,9 @@ export function configureAof(config: Config, kind: ServerKind): AofUse {
   const setting = aofSettingOf(config, kind);
   if (setting === 'default' || setting === 'implied') {
     config.assign('appendonly', 'yes');
-    // CONFIG REWRITE records it, so that a later change of `save` does not turn the AOF off.
+    // CONFIG REWRITE records an implied one, so that a later change of `save` does not turn it off.
     config.presets.add('appendonly');
+    if (setting === 'default') config.markDerived('appendonly');
   }
   // A replica must outlast the moment in which this AOF fills the disk.
   if (

@@ -81,6 +81,28 @@ describe('a cluster', { timeout: 120_000 }, () => {
     expect(await replica!.client.send('GET', KEY)).toBe('kept');
   });
 
+  test('prefers a crashed replica with the default AOF to one that stopped cleanly before', async () => {
+    const [primary, stale, newest] = await start(1, 2, '--save', '3600 1000000');
+    await primary!.client.pipeline([
+      ['SET', KEY, 'old'],
+      ['WAIT', 2, 0],
+    ]);
+    process.kill(stale!.server.pid, 'SIGTERM');
+    await stale!.server.exit();
+    await primary!.client.pipeline([
+      ['SET', KEY, 'new'],
+      ['WAITAOF', 1, 1, 0],
+    ]);
+    process.kill(primary!.server.pid, 'SIGSTOP');
+    await crash(newest!);
+    await crash(stale!);
+    rmSync(join(primary!.server.directory, 'appendonlydir'), { recursive: true });
+    await crash(primary!);
+    await becomes(newest!, 'master');
+    await up(members);
+    expect(await newest!.client.send('GET', KEY)).toBe('new');
+  });
+
   test('saves imported keys before the handover if the target has save points', async () => {
     const [source, target] = await start(2, 0, '--save', '3600 1000000', '--appendonly', 'no');
     await source!.client.send('SET', KEY, 'moved');

@@ -125,9 +125,17 @@ test.each([
 test('a lock in a full database can be renewed, but not taken', async () => {
   await set('maxmemory-policy', 'noeviction');
   await noisy.send('SET', 'lock', 'token', 'EX', 100);
+  await noisy.send('SET', 'numbered', 123456, 'EX', 100);
   await overfill();
+  expect(await noisy.send('SET', 'numbered', 123456, 'EX', 200)).toBe('OK');
   const commands = ['SET lock token EX 200', 'SET lock other EX 200', 'SET new token EX 200'];
   expect(await noisy.pipeline(commands.map(words))).toMatchObject(['OK', FULL, FULL]);
+});
+
+test('a full database gets no new index', async () => {
+  await set('maxmemory-policy', 'noeviction');
+  await overfill();
+  expect(await noisy.send(...words('FT.CREATE books SCHEMA title TEXT'))).toMatchObject(FULL);
 });
 
 test('the limit is that of the database which grows', async () => {

@@ -75,6 +75,7 @@ describe.skipIf(!mounted)('a full disk', () => {
     for (let i = 0; i < 2 * DISK_MB * 10; i++)
       await expect.poll(() => client.send('SET', 'key', value())).toBe('OK');
     await server.logged(/The disk is too full for the AOF.*DB saved on disk/s);
+    expect(readdirSync(join(directory, 'appendonlydir'))).toEqual([]);
     await server.kill();
     await start('--save', '3600 1');
     expect(await client.send('SET', 'later', 1)).toBe('OK');

@@ -15,6 +15,7 @@ import {
 import { join } from 'node:path';
 import { createServer } from 'kvasir';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { startKvasir } from '../../support/kvasir.js';
 import { freePort, KvasirProcess } from '../../support/kvasir-process.js';
 import { infoField, linked, same } from '../../support/replication.js';
 import { RespError } from '../../support/resp-client.js';
@@ -224,6 +225,53 @@ describe('kvasir-server with save points', () => {
     const bytes = readFileSync(join(dir, 'dump.rdb'));
     writeFileSync(join(dir, 'dump.rdb'), bytes.fill(0, 10_000, 10_010));
     expect(await (await startPlain(dir)).client.send('DBSIZE')).toBe(3);
+  });
+
+  test('records its AOF in the configuration only if CONFIG SET asks for it', async () => {
+    const config = join(temporaryDirectory(), 'kvasir.conf');
+    writeFileSync(config, '');
+    const server = await startKvasir(['--save', '3600 1'], { config });
+    onTestFinished(() => server.kill());
+    const client = await server.connect();
+    expect(
+      await client.pipeline([
+        ['CONFIG', 'GET', 'appendonly'],
+        ['CONFIG', 'REWRITE'],
+      ]),
+    ).toEqual([['appendonly', 'yes'], 'OK']);
+    expect(readFileSync(config, 'latin1')).not.toMatch(/^appendonly /m);
+    await client.pipeline([
+      ['CONFIG', 'SET', 'appendonly', 'yes'],
+      ['CONFIG', 'REWRITE'],
+    ]);
+    expect(readFileSync(config, 'latin1')).toMatch(/^appendonly yes/m);
+  });
+
+  test('keeps its snapshot if a failed full sync has left it empty', async () => {
+    const dir = temporaryDirectory();
+    const slow = [
+      '--repl-diskless-sync-delay',
+      '0',
+      '--rdb-key-save-delay',
+      '20000',
+      '--rdbcompression',
+      'no',
+    ];
+    const primary = await startPlain(temporaryDirectory(), ...slow);
+    await primary.client.pipeline(Array.from({ length: 1000 }, (_, i) => ['SET', i, randomBytes(20_000)]));
+    const { server, client } = await startPlain(dir, '--repl-diskless-load', 'flush-before-load');
+    await client.pipeline([
+      ['SET', 'order', 'kept'],
+      ['SAVE'],
+      ['REPLICAOF', '127.0.0.1', primary.server.port],
+    ]);
+    await server.logged(/Loading DB in memory/);
+    await primary.server.kill();
+    await expect.poll(() => client.send('PING')).toBe('PONG');
+    expect(await client.pipeline([['REPLICAOF', 'NO', 'ONE'], ['DBSIZE']])).toEqual(['OK', 0]);
+    await expect.poll(() => infoField(client, 'aof_rewrite_in_progress')).toBe('0');
+    await server.kill('SIGTERM');
+    expect(await (await startPlain(dir)).client.send('GET', 'order')).toBe('kept');
   });
 
   test('keeps its writes through a crash', async () => {

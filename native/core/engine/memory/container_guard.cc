@@ -10,6 +10,8 @@ namespace kvasir {
 namespace {
 constexpr uint64_t kGuardMeasurementLastsUs = 100'000;
 constexpr size_t kLimitPerSaveReserve = 10;
+// The spare memory is also that of the machine, which may be busy however large the container is.
+constexpr size_t kMaxSaveReserve = size_t{512} << 20;
 }  // namespace
 
 bool ContainerGuard::is_full() {
@@ -23,7 +25,7 @@ bool ContainerGuard::is_full() {
 
 void ContainerGuard::measure(size_t used) {
   const auto limit = static_cast<size_t>(core_.settings.system_memory);
-  const size_t reserve = std::max(kMinWorkingMemory, limit / kLimitPerSaveReserve);
+  const size_t reserve = std::clamp(limit / kLimitPerSaveReserve, kMinWorkingMemory, kMaxSaveReserve);
   // The copies of a running save are what the reserve is for.
   const size_t spare = spare_memory(core_) + core_.keyspace.snapshot_memory().copies();
   valid_until_us_ = core_.mono_us + kGuardMeasurementLastsUs;

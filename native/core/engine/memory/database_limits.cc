@@ -1,6 +1,8 @@
 #include "engine/memory/database_limits.h"
 
 #include <algorithm>
+#include <array>
+#include <string_view>
 
 #include "base/math/numbers.h"
 #include "base/system/clock.h"
@@ -26,7 +28,9 @@ int database_named(const Keyspace& ks, Slice argument, int otherwise) {
 
 // Moving elements is never refused, so that a full queue can drain.
 bool may_grow_database(const Command& command, uint64_t flags) {
-  if (command.db_args == DbArgs::kMove) return true;
+  constexpr std::array<std::string_view, 4> kIndexing{"ft.create", "ft._createifnx", "ft.alter",
+                                                      "ft._alterifnx"};
+  if (command.db_args == DbArgs::kMove || std::ranges::contains(kIndexing, command.fullname)) return true;
   return (flags & kCmdDenyoom) != 0 && !command.has(Trait::kMovesElements) && has_keys(command);
 }
 
@@ -36,7 +40,9 @@ bool renews_lock(const Keyspace& ks, const Database& db, const Command& command,
                  std::span<const Slice> argv) {
   if (command.fullname != "set" || argv.size() == 3) return false;
   const Entry* const e = db.find(ks.ref(argv[1]));
-  return e != nullptr && e->expire_ms() != kNoExpiry && e->embedded() && e->embedded_value() == argv[2];
+  if (e == nullptr || e->expire_ms() == kNoExpiry || !(e->embedded() || e->is_int())) return false;
+  std::array<char, 24> digits{};
+  return e->string_value(digits.data()) == argv[2];
 }
 
 // The largest value that the command would store, as far as that is known before it runs.
@@ -86,7 +92,7 @@ bool DatabaseLimits::refuses_command(const Client& c, int db, const Command& com
   const bool is_full = excess > 0 && (!can_evict_from(core_, target) || owed > limit / kLimitPerMaxDebt);
   // A value above the limit would evict all other keys, and then itself.
   if (!is_full && largest_value(core_.keyspace, db, command, argv) <= limit) return false;
-  if (!may_grow_database(command, flags) || !obeys_database_limits(core_, c, command, argv)) return false;
+  if (!may_grow_database(command, flags) || !obeys_database_limits(core_, c, command)) return false;
   if (renews_lock(core_.keyspace, target, command, argv)) return false;
   core_.database_stats.of(target.id()).refusals++;
   return true;
@@ -115,7 +121,7 @@ void DatabaseLimits::begin_command(const Client& c, int db, const Pending& p) {
     // A swap is no growth.
     incur_debts();
     measured_.clear();
-  } else if ((command.flags & kCmdWrite) != 0 && obeys_database_limits(core_, c, command, p.args())) {
+  } else if ((command.flags & kCmdWrite) != 0 && obeys_database_limits(core_, c, command)) {
     measure(target_of(db, command, p.args()));
   }
 }
