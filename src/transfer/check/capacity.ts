@@ -18,6 +18,7 @@ import type { KeysNeed, MemorySpace } from '../../native/room.js';
 import { decodeStrings } from '../../search/records.js';
 import type { Policy } from '../policy.js';
 import type { Deployment } from '../server/deployment.js';
+import { SPARE_BYTES } from '../server/eviction-guard.js';
 import { readIndexes } from '../server/indexes.js';
 import { KeySet } from '../server/key-set.js';
 import { hasExpired, NO_DEADLINE } from '../server/key-state.js';
@@ -33,6 +34,9 @@ const ENCODING_SETTINGS = [
 
 /** For a batch of requests and its replies. */
 const BUFFER_BYTES = 4 << 20;
+
+/** A server counts as full if less than this share of its maxmemory is free. */
+const FULL_SHARE = 0.1;
 
 /** The core's estimate for the records that one server is sent. */
 class RecordNeed {
@@ -139,7 +143,7 @@ export class Capacity {
       const maxmemory = Number((await shard.info('memory')).maxmemory);
       budgets.set(shard, {
         room,
-        space: flush ? await spaceAfterFlush(target, shard, room) : room.free,
+        space: flush ? await spaceAfterFlush(target, shard, room, maxmemory) : room.free,
         keys,
         sameEncodings,
         occupied,
@@ -177,11 +181,11 @@ export class Capacity {
     }
   }
 
-  verdict({ expectsClients, allowsEviction }: Policy): Verdict {
+  verdict({ expectsClients, allowsEviction, database }: Policy): Verdict {
     const verdict: Verdict = { obstacles: [], doubts: [], sufficient: new Map() };
     const { obstacles, doubts } = verdict;
     // The estimate's error is no reason to try if a failure would leave clients with a part of the keys.
-    const isStrict = expectsClients && !allowsEviction;
+    const isStrict = (expectsClients || database !== undefined) && !allowsEviction;
     for (const budget of this.budgets.values()) {
       const { room, space, keys, sameEncodings, otherBytes, loggedBytes, largestPayload, maxmemory } = budget;
       const { result, otherKeys } = keys;
@@ -201,7 +205,10 @@ export class Capacity {
       // A server's own keys may have fitted only with a dictionary.
       const hopedFor =
         expectsClients && room.compression === 'dictionary' ? result.bytes.yes - result.bytes.dictionary : 0;
-      const least = { ...need, bytes: need.bytes - hopedFor, ...(isStrict && { low: 1 }) };
+      // In doubt, the EvictionGuard stops this far below maxmemory.
+      const isGuarded = database !== undefined && fit !== 'yes' && room.evicts !== 'none';
+      const reserved = isGuarded ? SPARE_BYTES + ROUGH.high * largestPayload : 0;
+      const least = { ...need, bytes: need.bytes - hopedFor + reserved, ...(isStrict && { low: 1 }) };
       if (fit !== 'yes' && lacksSavings)
         doubts.push(`${text} That leaves out its compression, which could not be estimated.`);
       else if (fits(least, room, space) === 'no')
@@ -216,10 +223,16 @@ export class Capacity {
   }
 }
 
-/** The flush of one database frees only its own keys. */
-async function spaceAfterFlush(target: Deployment, shard: Shard, room: Room): Promise<MemorySpace> {
+/** The flush of one database frees only its own keys. On a full server, the writes to other databases take that room. */
+async function spaceAfterFlush(
+  target: Deployment,
+  shard: Shard,
+  room: Room,
+  maxmemory: number,
+): Promise<MemorySpace> {
   if (shard.confinement === null) return room.flushed;
   let { memory } = room.free;
+  if (memory < FULL_SHARE * maxmemory) return room.free;
   const seen = new KeySet();
   for await (const batch of shard.scan()) {
     const names = batch.filter((name) => seen.add(name));

@@ -10,7 +10,7 @@ import type { MemorySpace } from '../../native/room.js';
 import type { Confinement } from './shard.js';
 
 /** For what a target allocates besides values: the connection's buffers, and the statistics of a command's first call. */
-const SPARE_BYTES = 128 << 10;
+export const SPARE_BYTES = 128 << 10;
 
 /** The memory that Kvasir needs for a DUMP payload. */
 export const payloadMemory = (key: string, payload: Buffer): PayloadMemory =>

@@ -213,3 +213,22 @@ test('a server becomes one database of a cluster, and cluster call empties only 
   expect(await tool(1, 'call', seed, '--db', '8', 'FLUSHDB')).toContain('out of range');
   expect(await read(0)).toEqual(keys.map(() => 'own'));
 });
+
+test('on a full cache, --flush is refused before it deletes, and works with the advised maxmemory', async () => {
+  const store = new TestStore();
+  const cache = ['--maxmemory', '24mb', '--maxmemory-policy', 'allkeys-lru', '--noeviction-databases', '7'];
+  const [source, { client, address }] = await Promise.all([startServer(store.options), startServer(cache)]);
+  const sets = (count: number) =>
+    Array.from({ length: count }, (_, i) => ['SET', `k${i}`, 'x'.repeat(10_000)]);
+  await run(source.client, 'SELECT 7', ...sets(300));
+  await backedUp(source.client);
+  await run(client, 'SELECT 7', ...sets(400), 'SELECT 0', ...sets(3000), 'SELECT 7');
+  const copy = (...from: string[]) => startTool([...from, address, '--db', '7', '--flush']).ended;
+  const refusals = [await copy('import', source.address), await copy('backup', 'restore', store.path)];
+  for (const refusal of refusals)
+    expect(refusal).toEqual({ code: 1, output: expect.stringContaining('Nothing was written') });
+  expect(await client.send('DBSIZE')).toBe(400);
+  await run(client, /CONFIG SET maxmemory \d+/.exec(refusals[1]!.output)![0]);
+  expect(await copy('backup', 'restore', store.path)).toMatchObject({ code: 0 });
+  expect(await client.send('DBSIZE')).toBe(300);
+});
