@@ -38,6 +38,11 @@ export function keyCount(info: Fields): number {
   return [...keyCounts(info).values()].reduce((sum, keys) => sum + keys, 0);
 }
 
+/** Whether INFO keyspace lacks databases that have keys, because the user may not use them. From INFO dbstats. */
+export function hidesDatabases(info: Fields): boolean {
+  return Number(info.hidden_databases) > 0;
+}
+
 /** The databases from which the server evicts nothing, from INFO memory. */
 export function protectedDatabases(info: Fields): number[] {
   return info.noeviction_databases?.split(',').map(Number) ?? [];

@@ -94,7 +94,7 @@ export class Transfer {
     });
     return new Transfer(source, target, policy, interleaved(report), plan, {
       replicas,
-      targetWasEmpty: policy.flush || (await target.keyCounts()).keys === 0,
+      targetWasEmpty: policy.flush || (await target.isEmpty()),
       clientLimitAdvice,
       evictionsAtStart,
     });

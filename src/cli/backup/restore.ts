@@ -149,7 +149,7 @@ async function fillTarget(name: string, job: Job): Promise<void> {
       options.beforeFlush && !options.flush && pair === undefined ? flushedDatabases : undefined,
     );
     const fill = async (target: Deployment): Promise<void> => {
-      const allowsEviction = pair === undefined && (options.flush || (await target.keyCounts()).keys === 0);
+      const allowsEviction = pair === undefined && (options.flush || (await target.isEmpty()));
       const infos = await target.each((shard) => shard.info('backup'));
       const isOwnBackup = infos.some(({ backup_id: id = '' }) => job.writers.has(id));
       const selected =

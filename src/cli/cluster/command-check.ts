@@ -1,6 +1,7 @@
 /** `kvasir cluster check` and `kvasir cluster info`: list the nodes and their problems. */
 
 import { counted } from '../../base/counted.js';
+import { hidesDatabases, keyCount } from '../../base/info-text.js';
 import { printable } from '../../base/printable.js';
 import { productOf } from '../../base/product.js';
 import { SLOTS } from '../../base/slots.js';
@@ -8,7 +9,7 @@ import type { Address } from '../../client/address.js';
 import { checkBackups } from '../../client/cluster/backup-health.js';
 import { type Findings, findings } from '../../client/cluster/check.js';
 import { compareDefinitions } from '../../client/cluster/differences.js';
-import { countKeys, totalKeys } from '../../client/cluster/keys.js';
+import { countKeys, readKeyspace } from '../../client/cluster/keys.js';
 import { formatSlots, shortId } from '../../client/cluster/node-state.js';
 import { compareSettings } from '../../client/cluster/settings.js';
 import { ClusterView, type Member } from '../../client/cluster/view.js';
@@ -73,7 +74,8 @@ export function runInfo(context: Context, seed: Address): Promise<boolean> {
 export async function showNodes({ report }: Context, view: ClusterView): Promise<void> {
   const first = ({ slots }: Member) => slots[Symbol.iterator]().next().value ?? SLOTS;
   const primaries = view.primaries.sort((a, b) => first(a) - first(b));
-  const keys = await Promise.all(primaries.map(({ connection }) => totalKeys(connection)));
+  const infos = await Promise.all(primaries.map(({ connection }) => readKeyspace(connection)));
+  const keys = infos.map(keyCount);
   for (const [i, { id, name, slots }] of primaries.entries()) {
     const replicas = view.replicasOf(id);
     const summary = [
@@ -91,6 +93,8 @@ export async function showNodes({ report }: Context, view: ClusterView): Promise
   report.line(
     `${counted(total, 'key')} in ${counted(primaries.length, 'primary')}; ${average} per slot on average.`,
   );
+  if (infos.some(hidesDatabases))
+    report.warning('These counts lack the databases that this user may not read.');
 }
 
 /**

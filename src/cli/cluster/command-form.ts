@@ -8,7 +8,7 @@ import { Deadline } from '../../base/deadline.js';
 import { sleep } from '../../base/timers.js';
 import type { Address } from '../../client/address.js';
 import { noMajorityAdvice, readController } from '../../client/cluster/controller.js';
-import { totalKeys } from '../../client/cluster/keys.js';
+import { hasKeys } from '../../client/cluster/keys.js';
 import { isLeaderless, leaderlessAdvice, readShards } from '../../client/cluster/leaderless.js';
 import { strandedReplicas } from '../../client/cluster/stranded.js';
 import { ClusterView, type Member, openMember, withAddresses } from '../../client/cluster/view.js';
@@ -46,8 +46,8 @@ export async function runForm(
     requireDistinct(nodes);
     await requireEqualSettings(context, nodes);
     const plan = await planCluster(nodes, replicas);
-    const keys = await Promise.all(nodes.map(({ connection }) => totalKeys(connection)));
-    const remaining = keys.some((count) => count > 0) ? null : remainingCreation(nodes, plan);
+    const occupied = await Promise.all(nodes.map(({ connection }) => hasKeys(connection)));
+    const remaining = occupied.includes(true) ? null : remainingCreation(nodes, plan);
     if (remaining === null) {
       await completeCluster(context, nodes, replicas);
     } else {

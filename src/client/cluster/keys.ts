@@ -1,8 +1,9 @@
 /** Keys of slots on one node, in all of its databases. */
 
-import { keyCounts } from '../../base/info-text.js';
+import { type Fields, hidesDatabases, keyCount, keyCounts, parseInfo } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Requester } from '../connection.js';
+import { NodeError } from '../errors.js';
 import { readInfo } from '../info.js';
 
 const probedDatabases = new WeakMap<Requester, number | null>();
@@ -63,11 +64,31 @@ export async function countKeys(connection: Requester, slots: readonly number[])
   return counts;
 }
 
-/** The number of keys in each database that has any. */
-export async function keysByDatabase(connection: Requester): Promise<Map<number, number>> {
-  return keyCounts(await readInfo(connection, 'keyspace'));
+/** INFO keyspace, with what hidesDatabases() reads. */
+export async function readKeyspace(connection: Requester): Promise<Fields> {
+  const reply = await connection.request(['INFO', 'keyspace', 'dbstats']);
+  // Before version 7, Redis takes only one section.
+  return reply instanceof ReplyError ? readInfo(connection, 'keyspace') : parseInfo(String(reply));
 }
 
+/** Also true for keys that the user may not see. */
+export async function hasKeys(connection: Requester): Promise<boolean> {
+  const info = await readKeyspace(connection);
+  return hidesDatabases(info) || keyCount(info) > 0;
+}
+
+/** The number of keys in each database that has any. @throws NodeError if the user may not see them all */
+export async function keysByDatabase(connection: Requester): Promise<Map<number, number>> {
+  const info = await readKeyspace(connection);
+  if (hidesDatabases(info))
+    throw new NodeError(
+      connection.name,
+      'it has keys in databases that this user may not read. Log in as a user with alldbs.',
+    );
+  return keyCounts(info);
+}
+
+/** @throws NodeError as keysByDatabase() */
 export async function totalKeys(connection: Requester): Promise<number> {
   return [...(await keysByDatabase(connection)).values()].reduce((sum, keys) => sum + keys, 0);
 }

@@ -3,7 +3,7 @@
 import { NodeError } from '../errors.js';
 import { readInfo, reportsFailure } from '../info.js';
 import { findings } from './check.js';
-import { totalKeys } from './keys.js';
+import { hasKeys, totalKeys } from './keys.js';
 import { type AbsentNode, type ClusterView, type Member, NOT_A_PEER } from './view.js';
 
 /** What a replica reports if it does not know its offset, as after a start from an AOF. */
@@ -67,7 +67,7 @@ export async function isAwaited(view: ClusterView, replica: Member | AbsentNode)
   const { slave_repl_offset } = await readInfo(replica.connection, 'replication');
   const { master_repl_offset } = await readInfo(primary.connection, 'replication');
   const isAhead = Number(slave_repl_offset) > Math.max(NO_OFFSET, Number(master_repl_offset));
-  return isAhead && (await totalKeys(replica.connection)) > 0;
+  return isAhead && (await hasKeys(replica.connection));
 }
 
 async function describeCopy(replica: Member): Promise<ReplicaCopy & { intact: boolean; offset: number }> {

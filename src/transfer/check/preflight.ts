@@ -14,7 +14,7 @@ import { describeKey, hasExpired, NO_DEADLINE } from '../server/key-state.js';
 import { libraryName } from '../server/library.js';
 import { sourceReplication } from '../server/scan.js';
 import { isSeries, readRules, ruleObstacle, UNCHECKED_RULES } from '../server/series.js';
-import { infoFields, type Shard, text } from '../server/shard.js';
+import { type Shard, text } from '../server/shard.js';
 import type { Source } from '../source.js';
 import { beyondDatabaseZero, missingDatabase, UNFINISHED_MIGRATION } from '../write/writer.js';
 import { Capacity, MemoryForecast } from './capacity.js';
@@ -224,7 +224,7 @@ async function checkServers(
 
 /** Kvasir lists only the databases that the user may use. @throws NodeError */
 async function requireAllDatabases(shard: Shard): Promise<void> {
-  if (Number(infoFields(await shard.request(['INFO', 'dbstats'])).hidden_databases) > 0)
+  if (await shard.hidesDatabases())
     throw new NodeError(
       shard.name,
       'it has keys in databases that this user may not read. Name one database with --db.',

@@ -296,6 +296,14 @@ export class Deployment {
     return counts;
   }
 
+  /** False also for keys that the user may not see. */
+  async isEmpty(): Promise<boolean> {
+    return (
+      (await this.keyCounts()).keys === 0 &&
+      !(await this.each((shard) => shard.hidesDatabases())).includes(true)
+    );
+  }
+
   /** The databases that have keys. */
   async occupiedDatabases(): Promise<Set<number>> {
     return new Set((await this.each((shard) => shard.databases())).flat().map(({ db }) => db));

@@ -1,7 +1,7 @@
 /** One primary of a source or a target. */
 
 import { check } from '../../base/check.js';
-import { type Fields, infoRows, parseInfo } from '../../base/info-text.js';
+import { type Fields, hidesDatabases, infoRows, parseInfo } from '../../base/info-text.js';
 import { BUFFER_REPLIES, type CommandReply, ReplyError } from '../../base/reply-reader.js';
 import type { Address } from '../../client/address.js';
 import { type Access, type Argument, Connection } from '../../client/connection.js';
@@ -191,6 +191,11 @@ export class Shard {
   async #selectRefusal(db: number): Promise<ReplyError | null> {
     const [reply] = await Promise.all([this.request(['SELECT', db]), this.request(['SELECT', this.#db])]);
     return reply instanceof ReplyError ? reply : null;
+  }
+
+  /** Whether it has keys that databases() leaves out, because the user may not read them. */
+  async hidesDatabases(): Promise<boolean> {
+    return this.confinement === null && hidesDatabases(infoFields(await this.request(['INFO', 'dbstats'])));
   }
 
   /** The databases that have keys. A hosted service may leave them out of INFO. @throws NodeError */

@@ -25,7 +25,9 @@ export async function requireDowntimeAllowed(
     throw new ToolError(`${name} has no replica to take over its slots. Add one, or use --allow-downtime.`);
   const persists =
     (await readSetting(connection, 'appendonly')) === 'yes' || (await readSetting(connection, 'save'));
-  if (!persists && (await totalKeys(connection)) > 0)
+  // restartOnlyCopy() needs the count too, so a user who cannot get it is refused before any node restarts.
+  const keys = await totalKeys(connection);
+  if (!persists && keys > 0)
     throw new ToolError(
       persists === undefined
         ? `${name} has no replica and no AOF, and its save points cannot be read without CONFIG GET (+config|get).`
