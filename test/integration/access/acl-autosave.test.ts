@@ -124,3 +124,9 @@ test('a change of the password lasts without CONFIG REWRITE', async () => {
   await run('AUTH old', 'ACL SETUSER default >new', 'CONFIG SET requirepass new');
   expect(await loginsAfterCrash('old', 'new')).toEqual(['new']);
 });
+
+test('a password that returns after CONFIG REWRITE has dropped requirepass is stored', async () => {
+  const { run, loginsAfterCrash } = await start('', 'requirepass back');
+  await run('AUTH back', 'ACL SETUSER default nopass', 'CONFIG REWRITE', 'ACL SETUSER default >back');
+  expect(await loginsAfterCrash('default any', 'default back')).toEqual(['default back']);
+});
