@@ -68,6 +68,8 @@ export class Acl {
   readonly #subscribable = new Map<string, string>();
   #requirepass: string;
   #requirepassWins = false;
+  /** Why the configuration's default user is not fit for use. */
+  #passwordConflict: string | null = null;
   /** The configuration has a `user default` line. */
   #hasDefaultLine = false;
   #isStarted = false;
@@ -177,24 +179,32 @@ export class Acl {
       this.#put(user);
     }
     if (this.#opensDespitePassword(users)) throw new AclFatal(NOPASS_CONFLICT);
-    this.#checkEditedPassword(declared);
+    this.#passwordConflict = this.#findEditedPassword(declared);
+    // The controller's file may override both lines, but has not been read yet.
+    if (!config.bool('shared-users')) this.checkEditedPassword();
     if (declared.users.length > 0) this.#reconcileRequirepass();
     const errors = file ? this.load() : null;
     if (errors !== null) throw new AclFatal(`Aborting Valkey startup because of ACL errors: ${errors}`);
     this.#isStarted = true;
   }
 
-  /** An edit of `requirepass` must not leave the former password valid. An argument may just be older than the file. @throws AclFatal */
-  #checkEditedPassword({ users }: Declared): void {
+  /** An edit of `requirepass` must not leave the former password valid. @throws AclFatal */
+  checkEditedPassword(): void {
+    if (this.#passwordConflict !== null) throw new AclFatal(this.#passwordConflict);
+  }
+
+  /** An argument may just be older than the file. */
+  #findEditedPassword({ users }: Declared): string | null {
     const line = users.findLast(({ name }) => name === DEFAULT_USER);
     // An embedded server's option is a source of its own.
-    if (line === undefined || [COMMAND_LINE, 'user'].includes(line.source)) return;
+    if (line === undefined || [COMMAND_LINE, 'user'].includes(line.source)) return null;
     const isArgument = this.#options.config.passwordArgument !== null;
-    if (!isArgument && !this.#requirepassWins && this.#hasOtherPasswords && this.#requirepass !== '')
-      throw new AclFatal(
-        `requirepass would have no effect, because the 'user default' line in ${line.source} has other passwords. ` +
-          'Remove requirepass if those are valid. Otherwise replace them with its password, or remove the line.',
-      );
+    if (isArgument || this.#requirepassWins || !this.#hasOtherPasswords || this.#requirepass === '')
+      return null;
+    return (
+      `requirepass would have no effect, because the 'user default' line in ${line.source} has other passwords. ` +
+      'Remove requirepass if those are valid. Otherwise replace them with its password, or remove the line.'
+    );
   }
 
   /** The default user can log in, but not with `requirepass`. */

@@ -62,7 +62,7 @@ export class SharedUsers implements UsersHost {
     const { acl, config } = deps;
     this.#deps = deps;
     this.#configured = acl.fileLines();
-    this.check();
+    this.#checkSettings();
     this.#updateLogin();
     // A newcomer with `replicaof` is an ordinary replica until it joins.
     if (config.str('failover-group') !== '' && config.value('replicaof') === null) this.#lock();
@@ -90,8 +90,13 @@ export class SharedUsers implements UsersHost {
     return acl.isLocked || (this.#hasLeft && config.bool('shared-users'));
   }
 
-  /** @throws AclFatal if the server must not start. */
+  /** Call it once the controller's file has been read. @throws AclFatal if the server must not start. */
   check(): void {
+    this.#checkSettings();
+    if (this.#shared === null) this.#deps.acl.checkEditedPassword();
+  }
+
+  #checkSettings(): void {
     const conflict = this.#conflict;
     if (conflict !== undefined) throw new AclFatal(conflict);
   }

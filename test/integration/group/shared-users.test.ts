@@ -13,6 +13,7 @@ import {
   settled,
   startGroup,
 } from '../../support/group.js';
+import { temporaryDirectory } from '../../support/tool-process.js';
 
 type Three = [GroupNode, GroupNode, GroupNode];
 
@@ -67,6 +68,29 @@ test('a node that misses a rotation under writes returns, is promoted, and accep
   expect(errorOf(await replica.send('AUTH', 'old'))).toMatch(/^WRONGPASS/);
   await primary.start();
   await settled(nodes);
+});
+
+test('an outdated default user beside requirepass stops only a node that lacks the shared users', async () => {
+  const node = await GroupNode.create();
+  node.config = join(temporaryDirectory(), 'kvasir.conf');
+  const configure = (password: string) => {
+    writeFileSync(node.config!, `requirepass ${password}\nuser default on >old ~* &* +@all\n`);
+    node.password = password;
+  };
+  configure('old');
+  await node.start(groupOptions([node], ...SHARED, '--appendonly', 'yes'));
+  await field(node, 'shared_users').toBe('in-force');
+  expect(await node.send('CONFIG', 'SET', 'requirepass', 'new')).toBe('OK');
+  await node.kill('SIGTERM');
+  configure('new');
+  await node.start();
+  expect(await node.send('PING')).toBe('PONG');
+  expect(errorOf(await node.send('AUTH', 'old'))).toMatch(/^WRONGPASS/);
+
+  await node.kill();
+  node.wipe();
+  await expect(node.start()).rejects.toThrow();
+  expect(node.log).toMatch(/requirepass would have no effect.* has other passwords/);
 });
 
 test('changes on any node reach all, bad ones change nothing, and no change locks out the nodes', async () => {
