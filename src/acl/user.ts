@@ -25,6 +25,8 @@ export class User {
   #passwords = new Set<string>();
   #permissions: Permissions;
   #roles: readonly string[] = [];
+  /** The result of describe(), which `acl-autosave` needs of every user at each change of one. */
+  #description: string | null = null;
 
   constructor(name: string, context: RuleContext, permissions: Permissions = new Permissions(context)) {
     this.name = name;
@@ -50,6 +52,7 @@ export class User {
 
   /** Returns why the rule cannot be applied, or null. Whether a role exists is left to `missingRole`. */
   apply(rule: string): RuleError | null {
+    this.#description = null;
     switch (asciiLower(cString(rule))) {
       case 'on':
       case 'off':
@@ -140,10 +143,14 @@ export class User {
 
   /** The user's name and the rules that recreate it, separated by single spaces. */
   describe(): string {
+    if (this.#description !== null) return this.#description;
     const passwords = this.passwords.map((hash) => `#${hash}`);
     // Omit an empty `role=`, so that servers that do not support roles can read the line.
     const roles = this.#roles.length === 0 ? [] : [`role=${this.#roles.join(',')}`];
-    return [this.name, ...this.flags, ...passwords, ...this.#permissions.rules(), ...roles].join(' ');
+    this.#description = [this.name, ...this.flags, ...passwords, ...this.#permissions.rules(), ...roles].join(
+      ' ',
+    );
+    return this.#description;
   }
 
   /** The user's own selectors, then those of its roles, which must all be in `roles`. */

@@ -1,6 +1,6 @@
 // How ACL rules change a user, and why some are rejected.
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { joinSelectors, RULE_ERRORS } from '../../../src/acl/rules.js';
 import type { RuleContext } from '../../../src/acl/selector.js';
 import { User } from '../../../src/acl/user.js';
@@ -62,6 +62,15 @@ test.each([
   ['+@HASH +@hash', '-@all +@hash'],
 ])('rules without effect are dropped: %s', (rules, shown) => {
   expect(user(rules).permissions.root.commandRules).toBe(shown);
+});
+
+test('a user is described once, until a rule changes it', () => {
+  const made = user('on +get');
+  const rules = vi.spyOn(made.permissions, 'rules');
+  expect(made.describe()).toBe(made.describe());
+  expect(rules).toHaveBeenCalledOnce();
+  made.apply('+set');
+  expect(made.describe()).toBe('u on resetchannels -@all +get +set');
 });
 
 test('a container rule covers its subcommands, and a category rule covers both', () => {
