@@ -5,7 +5,11 @@ import { Flag } from '../bus/wire/wire.js';
 import type { BusOwner } from '../node/bus-keys.js';
 import type { ClusterView } from './view/cluster-view.js';
 
-export function clusterBusOwner(view: () => ClusterView, path: () => string | null): BusOwner {
+export function clusterBusOwner(
+  view: () => ClusterView,
+  path: () => string | null,
+  saveNodes: () => void,
+): BusOwner {
   return {
     myId: () => view().myself.id,
     isMember: (id) => view().table.find(id)?.is(Flag.handshake) === false,
@@ -15,6 +19,8 @@ export function clusterBusOwner(view: () => ClusterView, path: () => string | nu
         .map(({ id, ip, tcpPort, tlsPort, busPort }) => ({ id, ip, port: tcpPort || tlsPort, busPort })),
     senderOf,
     path,
+    // Until nodes.conf has `busPassword`, a start accepts members without a password again.
+    dropped: saveNodes,
     forget: 'CLUSTER FORGET',
     hint: 'Nodes of Valkey prove no password: for them, set cluster-bus-password nopass on every Kvasir node.',
   };

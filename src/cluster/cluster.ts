@@ -109,8 +109,12 @@ export class Cluster implements ShardNode {
     const owner = clusterBusOwner(
       () => this.topology.view,
       () => this.#file?.path ?? null,
+      () => {
+        this.host.saveConfWithin(0);
+        this.#settleSoon();
+      },
     );
-    this.#keys = new BusKeys(deps, owner, members.length > 0 && !saved!.hasBusPassword);
+    this.#keys = new BusKeys(deps, owner, () => members.length > 0 && !saved!.hasBusPassword);
     const refusal = this.#keys.startRefusal(members);
     if (refusal !== null) throw new ClusterFatal(refusal);
     this.dataFiles = new DataFiles(

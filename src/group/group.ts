@@ -100,7 +100,14 @@ export class Group implements ShardNode {
     this.plane = new GroupPlane(this.#world(), saved, identity, deps.runId);
     this.login.followPassword(false);
     const owner = groupBusOwner(this.plane, () => this.#files.path);
-    this.#keys = new BusKeys(deps, owner, this.#wasMember && groupUsedNoPassword(deps));
+    this.#keys = new BusKeys(
+      deps,
+      owner,
+      (hasKeyFile) => !hasKeyFile && this.#wasMember && groupUsedNoPassword(deps),
+    );
+    // Only a first password is refused. A node without any starts, and the log says whom it shuts out.
+    const refusal = this.#keys.hasPassword ? this.#keys.startRefusal(owner.members()) : null;
+    if (refusal !== null) throw new ServerError('ERR_KVASIR_CONFIG', refusal);
     this.#sockets = new BusSockets(this.plane.links, () => this.settleSoon(), deps, this.#keys);
     this.commands = new GroupCommands(this, config, log);
     this.#ports = new ClientPorts({ ...deps, commands: this.commands, isProtected: () => this.#isProtected });

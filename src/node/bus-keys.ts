@@ -68,6 +68,8 @@ export interface BusOwner extends Pick<LinkRules, 'isMember' | 'senderOf'> {
   readonly hint: string;
   /** The command that removes a member. */
   readonly forget: string;
+  /** Called when the stored keys have been dropped, which may change `needsNoOpenBus`. */
+  dropped?(): void;
 }
 
 /** `cluster-bus-password` is set, and admits no node without a password. */
@@ -120,29 +122,38 @@ export class BusKeys implements BusAccessRules, LinkRules, SurveyRules {
   /** The members that have reported one of the current keys since those last changed. */
   readonly #reported = new Set<string>();
   readonly #file: KeyFile;
+  /** The file had the key of a password at the start, so the members may have it too. */
+  readonly #hadPassword: boolean;
   #sockets: BusSockets | null = null;
   #timer: NodeJS.Timeout | undefined;
   #lastWarning = { at: 0, text: '' };
 
-  /** `usedNoPassword`: for a member that has no stored keys, because it comes from 0.9.0 or from Valkey. */
+  /** `usedNoPassword`: for a member that last ran 0.9.0 or Valkey, which neither write nor remove the file of keys. */
   constructor(
     private readonly deps: BusKeyDependencies,
     private readonly owner: BusOwner,
-    usedNoPassword: boolean,
+    usedNoPassword: (hasKeyFile: boolean) => boolean,
   ) {
     this.#file = new KeyFile(owner.path, (text) => deps.log.warning(text));
-    this.offered = this.#file.read() ?? (usedNoPassword ? [NO_PASSWORD] : []);
+    const found = this.#file.read();
+    this.offered = [...new Set([...(found ?? []), ...(usedNoPassword(found !== null) ? [NO_PASSWORD] : [])])];
+    this.#hadPassword = this.hasPassword;
     this.#adopt(currentKeys(deps));
   }
 
-  /** Why a node of a cluster with these other members would run cut off, or null. */
+  /** Why a node with these other members would run cut off, or null. */
   startRefusal(members: readonly Pick<BusMember, 'ip'>[]): string | null {
     if (this.offered.length === 0) return NO_KEY;
     if (!members.some(({ ip }) => ip !== '' && this.shutsOut(ip))) return null;
     const refusal =
       'Protected mode would refuse the members on other hosts, because they have no password on the bus.';
     if (!this.hasPassword) return `${refusal} Give every node a password, or set protected-mode no.`;
-    if (!this.isStored(NO_PASSWORD) || this.deps.config.wasLoaded('cluster-bus-password')) return null;
+    if (
+      !this.isStored(NO_PASSWORD) ||
+      this.#hadPassword ||
+      this.deps.config.wasLoaded('cluster-bus-password')
+    )
+      return null;
     return `${refusal} Set protected-mode no until all nodes have restarted. If they restart together, give each cluster-bus-password "" instead.`;
   }
 
@@ -229,6 +240,7 @@ export class BusKeys implements BusAccessRules, LinkRules, SurveyRules {
     );
     this.#setKeys(this.#current, []);
     this.#changed();
+    this.owner.dropped?.();
   }
 
   /** The members that keep the stored keys valid. */

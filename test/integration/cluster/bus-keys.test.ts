@@ -231,6 +231,24 @@ test('the keys are private, follow `dir`, and go with cluster-bus-password; a fi
   expect([await opensBus(node.busPort, 'two'), await opensBus(node.busPort, 'three')]).toEqual([false, true]);
 });
 
+test('no password is a key again after a release that ignores the keys, but not after a crash', async () => {
+  const deployment = await Deployment.start('gossip cluster', '', 2);
+  const [node, other] = deployment.nodes as [GroupNode, GroupNode];
+  const path = join(node.directory, 'nodes.conf');
+  for (const one of deployment.nodes) await deployment.set(one, 'one');
+  await expect.poll(() => readFileSync(path, 'latin1')).toContain(' busPassword 1');
+  await node.kill();
+  await other.kill();
+  await deployment.run(node, 'one');
+  expect(await opensBus(node.busPort, '')).toBe(false);
+
+  await node.kill();
+  writeFileSync(path, readFileSync(path, 'latin1').replace(' busPassword 1', ''), 'latin1');
+  await node.start();
+  expect(deployment.keysOf(node)).toEqual(['one', ''].map(keyFor));
+  expect(await opensBus(node.busPort, '')).toBe(true);
+});
+
 test('keys of format 1 open the bus', async () => {
   const node = await GroupNode.create();
   for (const name of ['nodes.conf', 'nodes.conf.keys'])

@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { keyFor, opensBus } from '../../support/bus-keys.js';
 import { Certificates } from '../../support/certificates.js';
 import {
   clusterInfoField,
@@ -36,9 +37,14 @@ async function pair(...options: string[]): Promise<[Member, Member]> {
 
 const nodesConf = ({ server }: Member) => readFileSync(join(server.directory, 'nodes.conf'), 'latin1');
 
-/** Returns the log of a start on this nodes.conf, once it serves or has ended. */
-async function tryStart(text: string, ...options: string[]): Promise<string> {
+/** Returns the log of a start on this nodes.conf and the keys of these passwords, once it serves or has ended. */
+async function tryStart(text: string, options: string[], stored?: string[]): Promise<string> {
   const directory = temporaryDirectory();
+  if (stored)
+    writeFileSync(
+      join(directory, 'nodes.conf.keys'),
+      `kvasir-bus-keys 1\n${stored.map(keyFor).join('\n')}\n`,
+    );
   writeFileSync(join(directory, 'nodes.conf'), text, 'latin1');
   const node = await KvasirProcess.launch(directory, [...memberOptions(await freePort()), ...options]);
   await node.ready().catch(() => {});
@@ -78,6 +84,20 @@ test('nodes meet by requirepass if only some have the login of a replica', async
   ]);
   await meet(...members);
   await waitUntilAllKnown(members);
+});
+
+test.each([
+  ['may only read', ['on', '>app', '~*', '+@read']],
+  ['is off', ['off']],
+])('beside primaryauth, the requirepass of a default user that %s admits no node', async (_, rules) => {
+  const bus = await freePort();
+  const server = await startKvasir([
+    ...memberOptions(bus),
+    ...['--requirepass', 'app', '--user', 'default', ...rules],
+    ...['--primaryuser', 'repl', '--primaryauth', 'secret', '--user', 'repl', 'on', '>secret', '+@all'],
+  ]);
+  onTestFinished(() => server.kill());
+  expect([await opensBus(bus, 'app'), await opensBus(bus, 'secret')]).toEqual([false, true]);
 });
 
 test('with TLS, a certificate does not replace the password', async () => {
@@ -136,7 +156,7 @@ test('a node refuses to start if it would be cut off, and each remedy works', as
   // It counts as another host, but would lead to this one.
   const remote = line('b', '0.0.0.0', 'master') + alone;
   const starts = /Ready to accept/;
-  const rows: [string, string[], RegExp][] = [
+  const rows: [string, string[], RegExp, string[]?][] = [
     [alone, PASSWORD, starts],
     [alone, ['--user', 'default', 'on', '>secret'], /no password to prove.*cluster-bus-password/],
     [alone, ['--user', 'default', 'on', '>secret', '--primaryauth', 'secret'], starts],
@@ -148,7 +168,10 @@ test('a node refuses to start if it would be cut off, and each remedy works', as
     [open.replace(/\n$/, ' busPassword 1\n'), PASSWORD, starts],
     [remote, [], /Protected mode would refuse.*protected-mode no/],
     [remote, PASSWORD, /Protected mode would refuse.*until all nodes have restarted/],
+    [remote, PASSWORD, /until all nodes have restarted/, ['']],
+    // The last start lacked the password by mistake.
+    [remote, PASSWORD, starts, ['', 'secret']],
   ];
-  for (const [text, options, expected] of rows)
-    expect(await tryStart(text, ...options), `${options}`).toMatch(expected);
+  for (const [text, options, expected, stored] of rows)
+    expect(await tryStart(text, options, stored), `${options}`).toMatch(expected);
 });

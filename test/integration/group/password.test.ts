@@ -54,6 +54,19 @@ test('a node without the password cannot join, and the password changes node by 
   expect(await stranger.send('GET', 'a')).toBe('1');
 });
 
+test('a member refuses its first password if protected mode would shut out the others', async () => {
+  // It counts as another host, but leads to this one.
+  const nodes = await startGroup(2, '--protected-mode', 'no', '--cluster-announce-ip', '0.0.0.0');
+  const node = nodes[1]!;
+  const options = [...node.options, '--requirepass', 'first', '--primaryauth', 'first'];
+  await node.kill('SIGTERM');
+  await expect(node.start([...options, '--protected-mode', 'yes'])).rejects.toThrow();
+  expect(node.log).toMatch(/Set protected-mode no until all nodes have restarted/);
+  node.password = 'first';
+  await node.start(options);
+  await expect.poll(async () => (await node.info()).group_majority).toBe('1');
+});
+
 test('the end of a former password closes its links, but fails no write and no primary', async () => {
   const both = ['--user', 'default', 'on', '>old', '>new', '~*', '&*', '+@all'];
   const nodes = await startGroup(3, '--requirepass', 'old', ...both);
