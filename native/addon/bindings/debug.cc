@@ -51,6 +51,7 @@ std::vector<Number> DebugBinding::recount() {
   core.keyspace.complete_held_edit();
   engine.search->book_index_bytes();
   std::vector<Number> bytes;
+  bytes.reserve(static_cast<size_t>(core.keyspace.databases()));
   for (int id = 0; id < core.keyspace.databases(); id++)
     bytes.emplace_back(recount_charge(core.keyspace.db(id)) + core.keyspace.db(id).index_bytes);
   return bytes;
