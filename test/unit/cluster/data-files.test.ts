@@ -178,10 +178,10 @@ describe('under gossip', () => {
     expect(files.offset).toBe(0);
   });
 
-  test('the AOF of a replica with save points beats a primary without keys, even after a reboot', () => {
+  test('a replica with save points reports the offset of its AOF, even after a reboot', () => {
     const { files } = gossiping('aof-written:another-boot', { save: [{ seconds: 60, changes: 1 }] });
     files.assessLoad();
-    expect(files.offset).toBe(1);
+    expect(files.offset).toBe(50);
   });
 
   test('with the mode on, a complete AOF beats only a primary without keys, and only until a full sync', () => {
