@@ -94,7 +94,15 @@ test('nodes.conf follows dir, and the old file loses its durability record', {
 test('a primary that saved under another dbfilename hands over to its replica', {
   timeout: 120_000,
 }, async () => {
-  const options = [...PROTECTED_CONFIGS, '--save', '3600 1', '--cluster-node-timeout', '15000'];
+  const options = [
+    ...PROTECTED_CONFIGS,
+    '--save',
+    '3600 1',
+    '--appendonly',
+    'no',
+    '--cluster-node-timeout',
+    '15000',
+  ];
   const [primary, replica] = await Promise.all([start(...options), start(...options)]);
   await primary.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 16383);
   await addReplica(replica, primary);

@@ -209,11 +209,14 @@ test('a key-by-key migration is not refused by a limit, but other writes to the 
   expect(await from.client.send('MIGRATE', '127.0.0.1', to.server.port, '', 0, 5000, 'KEYS', ...keys)).toBe(
     'OK',
   );
-  const replies = await to.client.pipeline([
-    ['ASKING'],
-    ['SET', '{b}4', 1],
-    ['RESTORE-ASKING', 'a', 0, 'payload'],
-  ]);
-  expect(replies.slice(1)).toMatchObject(Array(2).fill({ message: expect.stringMatching(/^OOM /) }));
+  const replies = await to.client.pipeline([['ASKING'], ['SET', '{b}4', 1]]);
+  expect(replies[1]).toMatchObject({ message: expect.stringMatching(/^OOM /) });
   expect(await dbstats(to.client, 0)).toMatchObject({ keys: 3 });
+  // `cluster fix` returns keys to their owner, which is not importing.
+  await from.client.send('CONFIG', 'SET', 'database-maxmemory', '* 1kb');
+  await from.client.send('CLUSTER', 'SETSLOT', 3300, 'STABLE');
+  expect(await to.client.send('MIGRATE', '127.0.0.1', from.server.port, '', 0, 5000, 'KEYS', ...keys)).toBe(
+    'OK',
+  );
+  expect(await dbstats(from.client, 0)).toMatchObject({ keys: 3 });
 });

@@ -223,8 +223,9 @@ class History {
       disk.copyAfterPowerLoss(entries!, { entries: true });
       cpSync(disk.directory, crash!, { recursive: true });
     } catch (error) {
-      // A thread that is not held has moved a file.
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return this.#checkImages();
+      // A thread that is not held has moved or synced a file.
+      if (['ENOENT', 'EEXIST'].includes((error as NodeJS.ErrnoException).code ?? ''))
+        return this.#checkImages();
       throw error;
     }
     if (`${before}` !== `${contentsOf(disk.directory)}`) return this.#checkImages();
