@@ -170,7 +170,7 @@ export class DataFiles {
     const counts = found || !config.bool('durable-replication');
     const isFromAof = aof.foundAtStart && counts && vouchesForAof(this.#durability);
     if (intact) this.#leastOffset = least;
-    const aofOffset = aof.foundAtStart ? native.aof.loadedOffset() : -1;
+    const aofOffset = aof.start.loadedOffset;
     // Without its AOF, a replica with save points would have reported the offset of its snapshot.
     if (isFromAof && found && !isControlled() && config.value('save').length > 0)
       this.#leastOffset = Math.max(1, aofOffset);

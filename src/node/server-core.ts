@@ -40,7 +40,7 @@ function loadedFile({ aof, config, native, rdb, replication }: CoreDependencies)
   const common = { hasKeys: native.cluster.hasKeys(), hasPlainTail: false, isSyncFile: false, resume: null };
   if (aof.foundAtStart) {
     const paths = aof.listedPaths;
-    const offset = native.aof.loadedOffset();
+    const offset = aof.start.loadedOffset;
     return {
       ...common,
       mark: aofMarkOf(paths) ?? { format: 'aof', id: '', length: 0 },

@@ -16,6 +16,7 @@ import type { AofStore, BaseFormat } from './aof-store.js';
 import { aofDirectory, type FoundAof, placeOf, snapshotPath } from './choice/facts.js';
 import type { ChosenAof, DataDirectory } from './data-directory.js';
 import { isForbidden, sizeOf } from './file-contents.js';
+import { finalOffsetOf } from './file-marks.js';
 import type { SlotsInFiles } from './slots-in-files.js';
 import { isGivenUp, type SnapshotJob, type SnapshotOutcome } from './snapshot-jobs.js';
 
@@ -65,6 +66,8 @@ export function loadDependencies(
 export class AofStart {
   /** `torn`: the files ended within a command or transaction. Null: they were not loaded. */
   loaded: 'whole' | 'torn' | null = null;
+  /** The replication offset that a node has recorded for the loaded data, or -1. */
+  loadedOffset = -1;
   /** The increments have not been read. */
   isUnchecked = false;
   #firstBase: SnapshotJob | null = null;
@@ -99,14 +102,14 @@ export class AofStart {
    * snapshot will do, it returns false and leaves the server empty.
    * @throws ServerError, after logging why.
    */
-  async load({ aof: found, twin }: ChosenAof, mayUseTwin: boolean, sections?: AofSections): Promise<boolean> {
-    const { config, directory, log } = this.deps;
+  async load({ aof: found, twin }: ChosenAof, sections?: AofSections): Promise<boolean> {
+    const { config, directory, log, native } = this.deps;
     const isReadOnly = !config.bool('appendonly');
     const { setting } = directory.use;
     // A change of `rename-command`, `databases` or `cluster-enabled` can make past commands invalid.
     const mayFail = setting === 'no' || (setting !== 'yes' && twin !== null);
     const deps = { ...loadDependencies(this.deps, this.store, true, mayFail), isReadOnly, sections };
-    if (twin !== null && mayUseTwin && (await this.#loadTwin(found))) return true;
+    if (twin !== null && sections === undefined && (await this.#loadTwin(found))) return true;
     if (this.#isCancelled) return false;
     const began = performance.now();
     const loaded = await (isReadOnly ? this.#loadUnlocked(found, deps) : this.#loadOwn(deps));
@@ -121,6 +124,7 @@ export class AofStart {
     }
     this.store.baseSize = loaded.baseSize;
     this.loaded = loaded.outcome === 'truncated' ? 'torn' : 'whole';
+    this.loadedOffset = native.aof.loadedOffset();
     log.notice(`DB loaded from append only file: ${((performance.now() - began) / 1000).toFixed(3)} seconds`);
     return true;
   }
@@ -144,6 +148,7 @@ export class AofStart {
     }
     this.#openManifest();
     this.loaded = 'whole';
+    this.loadedOffset = finalOffsetOf(this.store.listedPaths);
     this.isUnchecked = mark.length > 0;
     this.store.baseSize = this.store.files.size(this.store.manifest.files[0]!.name) ?? 0;
     log.notice(`DB loaded from disk: ${((performance.now() - began) / 1000).toFixed(3)} seconds`);

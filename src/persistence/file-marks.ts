@@ -39,6 +39,13 @@ function readPart(path: Buffer, start: number, length: number): Buffer {
 export const lengthOf = (path: Buffer): number => statSync(path).size;
 export const tailOf = (path: Buffer, length: number): Buffer => readPart(path, -length, length);
 
+/** The replication offset in the annotation that ends a node's AOF, or -1. */
+export function finalOffsetOf({ increments }: AofPaths): number {
+  const last = increments.findLast(lengthOf);
+  const tail = last === undefined ? '' : tailOf(last, SAMPLE_BYTES).toString('latin1');
+  return Number(/(?:^|\r\n)#OFFSET:(\d+)\r\n$/.exec(tail)?.[1] ?? -1);
+}
+
 /** The hash of the size and both ends of each file that is not empty. */
 export function sealOf(paths: readonly Buffer[]): string {
   const hash = createHash('sha256');

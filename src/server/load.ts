@@ -21,9 +21,7 @@ export async function loadFile(
   sections: AofSections | undefined,
 ): Promise<void> {
   const { aof, cluster, node, rdb, replication } = server;
-  // A node also reads offsets and the states of slots from its AOF.
-  const mayUseTwin = node === null && sections === undefined;
-  const isFromAof = chosen.file === 'aof' && (await aof.start.load(chosen, mayUseTwin, sections));
+  const isFromAof = chosen.file === 'aof' && (await aof.start.load(chosen, sections));
   if (server.ended) return;
   if (isFromAof) rdb.replayed();
   if (!isFromAof) {
@@ -39,5 +37,8 @@ export async function loadFile(
     replication.restored(chosen.twin.position);
   }
   if (!server.ended && sections === undefined) await aof.start.open();
-  if (!server.ended && aof.start.isUnchecked && aof.hasBase) aof.request();
+  if (server.ended) return;
+  node?.loaded();
+  // Not earlier, because a node identifies its copy by the files as they were loaded.
+  if (aof.start.isUnchecked && aof.hasBase) aof.request();
 }

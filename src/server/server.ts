@@ -278,9 +278,9 @@ export class Server implements ServerContext {
     log.notice('Server initialized');
     const chosen = skipLoad ? null : chooseFile(this, this.#directory);
     if (node === null) disownData(config, this.native, log);
-    if (chosen !== null) await loadFile(this, chosen, aofSections);
+    if (chosen === null) node?.loaded();
+    else await loadFile(this, chosen, aofSections);
     if (this.ended) return;
-    node?.loaded();
     // Delete the keys that expired while the server was down, before the first client can turn active expiry off.
     this.#loop.tick();
     if (this.ended) return;

@@ -13,6 +13,7 @@ import {
 } from '../../support/backup.js';
 import { findOnPath, startHttpServer } from '../../support/http.js';
 import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
+import { UNPRIVILEGED } from '../../support/unprivileged.js';
 
 const RULES = join(packageRoot, 'deploy/prometheus/backup.rules.yaml');
 const promtool = findOnPath('promtool');
@@ -269,8 +270,8 @@ test("another user's chain does not keep the tools from the others", async () =>
   const { client } = await startServer(store.options);
   await backedUp(client);
   mkdirSync(join(store.path, '20200101T000000Z-0123456789ab'), { mode: 0 });
-  const asUser = process.geteuid!() === 0 ? ['setpriv', '--bounding-set=-dac_override,-dac_read_search'] : [];
-  const tool = (...args: string[]) => new ToolProcess([...asUser, ...KVASIR, 'backup', ...args]).finish();
+  const tool = (...args: string[]) =>
+    new ToolProcess([...UNPRIVILEGED, ...KVASIR, 'backup', ...args]).finish();
   expect(await tool('list', store.path)).toMatchObject({
     code: 0,
     stdout: expect.stringContaining('restorable'),

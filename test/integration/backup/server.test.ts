@@ -13,6 +13,7 @@ import {
 } from '../../support/backup.js';
 import { errorOf } from '../../support/group.js';
 import { runKvasir } from '../../support/kvasir.js';
+import { linked } from '../../support/replication.js';
 import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
 
 const LIBRARY = "#!lua name=lib\nserver.register_function('answer', function() return 42 end)";
@@ -274,4 +275,25 @@ test.each(['yes', 'no'])('the ID outlasts a change of dbfilename (appendonly %s)
   await first.server.stop();
   expect((await start('--dbfilename', 'new.rdb')).id).toBe(first.id);
   expect((await start('--dbfilename', 'other.rdb', '--appendonly', 'no')).id).not.toBe(first.id);
+});
+
+test('a plain server that stops during the rewrite after a full sync stores its last write', async () => {
+  const store = new TestStore();
+  const primary = await startServer(['--repl-diskless-sync-delay', '0']);
+  await primary.client.pipeline(Array.from({ length: 200 }, (_, key) => ['SET', key, 'synced']));
+  const { client, server } = await startServer(['--backup-to', store.destination, '--save', '3600 1']);
+  await backedUp(client);
+  await client.pipeline([
+    ['CONFIG', 'SET', 'rdb-key-save-delay', 1_000_000],
+    ['REPLICAOF', '127.0.0.1', primary.server.port],
+  ]);
+  await linked(client);
+  await client.pipeline([
+    ['REPLICAOF', 'NO', 'ONE'],
+    ['SET', 'last', 'write'],
+    ['CONFIG', 'SET', 'rdb-key-save-delay', 0],
+  ]);
+  await server.stop();
+  expect(server.log).toContain('Writing initial AOF');
+  expect(await store.query({}, 'DBSIZE', 'GET last')).toEqual([201, 'write']);
 });

@@ -6,9 +6,8 @@ import { startServer } from '../../support/backup.js';
 import { cgroupOf } from '../../support/cgroup.js';
 import { freePort } from '../../support/kvasir.js';
 import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
+import { UNPRIVILEGED } from '../../support/unprivileged.js';
 
-/** Makes the modes of files apply to root too. */
-const UNPRIVILEGED = process.getuid!() === 0 ? ['setpriv', '--bounding-set=-all', '--inh-caps=-all'] : [];
 const NO_FILES = ['--appendonly', 'no', '--save', ''];
 
 /** Runs the entry point on a volume in which `name` has this mode. */

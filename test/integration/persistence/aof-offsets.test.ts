@@ -114,3 +114,32 @@ test.skipIf(valkey === undefined)('Valkey loads an AOF with offsets', async () =
     await peer.stop();
   }
 });
+
+test.each(['no', 'yes'])(
+  'plain nodes load their snapshots after a clean stop, and keep their offsets (durable-replication %s)',
+  async (durable) => {
+    const members = await startCluster(1, 1, [
+      ...['--save', '3600 1', '--durable-replication', durable, '--cluster-node-timeout', '15000'],
+      ...['--maxmemory-policy', 'allkeys-lfu', '--lfu-log-factor', '0'],
+    ]);
+    for (const { server } of members) onTestFinished(() => server.kill());
+    const [primary, replica] = members as [Member, Member];
+    await linked(replica.client);
+    await poll(() => primary.client.send('SET', 'key', 'value')).toBe('OK');
+    await replica.client.pipeline([['READONLY']]);
+    await poll(() => replica.client.send('GET', 'key')).toBe('value');
+    await replica.client.pipeline(Array(50).fill(['GET', 'key']));
+    const offset = await offsetOf(replica);
+    await replica.server.restart();
+    const client = await replica.server.connect();
+    await linked(client);
+    await client.send('READONLY');
+    expect(await client.send('OBJECT', 'FREQ', 'key')).toBeGreaterThan(40);
+    expect(await infoField(primary.client, 'sync_full')).toBe('1');
+    await replica.server.logged(
+      /Background AOF rewrite finished/,
+      replica.server.log.lastIndexOf('DB loaded'),
+    );
+    await poll(() => finalOffset(replica)).toBeGreaterThanOrEqual(offset);
+  },
+);

@@ -1,9 +1,10 @@
 /** Servers that use one directory, at once or in turn, each keep their own data. */
-import { readdirSync, rmSync } from 'node:fs';
+import { chmodSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { KvasirProcess } from '../../support/kvasir-process.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
+import { UNPRIVILEGED } from '../../support/unprivileged.js';
 
 const PLAIN = ['--save', '3600 1'];
 const PROTECTED = [...PLAIN, '--enable-protected-configs', 'yes'];
@@ -89,4 +90,20 @@ test('after a clean stop, commands that a new setting makes invalid do not stop 
   await server.logged(/rewrite finished successfully/);
   await server.kill();
   expect(await run(dir, smaller)).toEqual(['kept']);
+});
+
+test('a plain server starts beside an AOF directory that it may not enter', async () => {
+  const dir = temporaryDirectory();
+  await run(dir, PLAIN, ['SET', 'first', '1']);
+  chmodSync(join(dir, 'appendonlydir'), 0);
+  onTestFinished(() => chmodSync(join(dir, 'appendonlydir'), 0o700));
+  for (const [dbfilename, keys] of Object.entries({ 'dump.rdb': ['first'], 'other.rdb': [] })) {
+    const options = [...PLAIN, '--dbfilename', dbfilename];
+    const server = await KvasirProcess.launch(dir, options, { wrapper: UNPRIVILEGED });
+    onTestFinished(() => server.kill());
+    await server.ready();
+    expect(await (await server.connect()).pipeline([['KEYS', '*'], ['SAVE']])).toEqual([keys, 'OK']);
+    expect(server.log).toContain('the server runs without one');
+    await server.kill();
+  }
 });
