@@ -1,10 +1,11 @@
-// Visits the keys of a multi-key command in batches of 16. A batch is hashed and its buckets and entries are
-// prefetched before the first key is used, so that the cache misses overlap.
+// Visits the keys or elements that a command names in batches. A batch is hashed and its buckets and entries
+// are prefetched before the first is used, so that the cache misses overlap.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 
+#include "dict/lookahead.h"
 #include "state/core.h"
 
 namespace kvasir {
@@ -33,5 +34,26 @@ bool for_each_key(const Call& call, int first, int end, int step, F&& f) {
   }
   return true;
 }
+
+// A Lookahead over every `step`th argument, up to the last.
+class ElementLookahead {
+ public:
+  explicit ElementLookahead(const Call& call, size_t step = 1)
+      : call_(call), ahead_(call.argv.size(), step, {call.argv.data()}) {}
+
+  template <class Traits>
+  [[gnu::always_inline]] uint64_t hash(const Dict<Traits>* dict, int arg) {
+    return ahead_.hash(dict, static_cast<size_t>(arg), call_.known_hash(arg));
+  }
+
+ private:
+  struct ArgumentAt {
+    const Slice* argv;
+    Slice operator()(size_t i) const { return argv[i]; }
+  };
+
+  const Call& call_;
+  Lookahead<ArgumentAt> ahead_;
+};
 
 }  // namespace kvasir

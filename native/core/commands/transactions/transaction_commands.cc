@@ -1,6 +1,7 @@
 // MULTI, EXEC, DISCARD, WATCH, UNWATCH.
 #include "commands/cold_keys.h"
 #include "commands/handlers.h"
+#include "commands/key_batch.h"
 #include "commands/memory_room.h"
 #include "keyspace/plain_string.h"
 #include "state/core.h"
@@ -151,7 +152,10 @@ void watch_command(Call& call) {
   call.client.flags.used_transactions = true;
   // Once a watched key has changed, EXEC will fail, so there is no need to watch more.
   if (call.client.watching == nullptr || !call.client.watching->changed) {
-    for (int i = 1; i < call.argc(); i++) call.core.watched.watch(&call.client, call.client.db, call.arg(i));
+    for_each_key(call, 1, call.argc(), 1, [&](int arg, const KeyRef& /*key*/) {
+      call.core.watched.watch(&call.client, call.client.db, call.arg(arg));
+      return true;
+    });
   }
   call.reply().ok();
 }

@@ -67,9 +67,10 @@ int64_t set_pairs(const Call& call) {
   pairs.prepare(hash);
   int64_t added = 0;
   size_t revived = 0;
+  ElementLookahead ahead(call, 2);
   for (int i = 2; i < call.argc(); i += 2) {
     const HashStored stored =
-        hash.set_field(call.arg(i), hash.input(i + 1), kNoExpiry, false, call.known_hash(i));
+        hash.set_field(call.arg(i), hash.input(i + 1), kNoExpiry, false, ahead.hash(hash.dict(), i));
     if (stored != HashStored::kUpdated) added++;
     if (stored == HashStored::kRevived) [[unlikely]] {
       hash.name_field(call.arg(i));
@@ -122,9 +123,10 @@ void hmget_command(Call& call) {
   const CollectionView c = found ? found.collection() : CollectionView{};
   call.reply().array(call.argc() - 2);
   FieldSearch search;
+  ElementLookahead ahead(call);
   for (int i = 2; i < call.argc(); i++) {
     HashValue value;
-    const bool exists = found && hash_get(c, search, call.arg(i), clock, &value, call.known_hash(i));
+    const bool exists = found && hash_get(c, search, call.arg(i), clock, &value, ahead.hash(hash_dict(c), i));
     exists ? reply_value(call, value) : call.reply().null();
   }
 }
@@ -264,8 +266,9 @@ void hdel_command(Call& call) {
   if (!check_type(call, hash, Type::kHash)) return;
   if (!hash.exists()) return call.reply().integer(0);
   ChangedFields deleted(call, hash.had_deadlines());
+  ElementLookahead ahead(call);
   for (int i = 2; i < call.argc(); i++) {
-    if (!hash.remove_field(call.arg(i), call.known_hash(i))) continue;
+    if (!hash.remove_field(call.arg(i), ahead.hash(hash.dict(), i))) continue;
     deleted.add(call.arg(i));
     if (hash_size(hash.view()) == 0) break;
   }

@@ -35,9 +35,10 @@ enum class FieldExpireResult : int8_t { kAbsent = -2, kConditionFailed = 0, kDea
 
 // Sets a field's deadline, or deletes the field if the deadline has passed. `conditions`: see
 // condition_holds().
-FieldExpireResult set_field_deadline(HashWriter& hash, Slice field, int64_t deadline, uint32_t conditions) {
+FieldExpireResult set_field_deadline(HashWriter& hash, Slice field, uint64_t field_hash, int64_t deadline,
+                                     uint32_t conditions) {
   HashValue value;
-  if (!hash.get_field(field, &value)) return FieldExpireResult::kAbsent;
+  if (!hash.get_field(field, &value, field_hash)) return FieldExpireResult::kAbsent;
   if (!condition_holds(conditions, value.deadline, deadline)) return FieldExpireResult::kConditionFailed;
   if (hash.clock().past(deadline)) {
     hash.remove_field(field);
@@ -50,9 +51,9 @@ FieldExpireResult set_field_deadline(HashWriter& hash, Slice field, int64_t dead
 // The values are HPERSIST's reply codes.
 enum class FieldPersisted : int8_t { kAbsent = -2, kNoDeadline = -1, kPersisted = 1 };
 
-FieldPersisted persist_field(HashWriter& hash, Slice field) {
+FieldPersisted persist_field(HashWriter& hash, Slice field, uint64_t field_hash) {
   HashValue value;
-  if (!hash.get_field(field, &value)) return FieldPersisted::kAbsent;
+  if (!hash.get_field(field, &value, field_hash)) return FieldPersisted::kAbsent;
   if (value.deadline == kNoExpiry) return FieldPersisted::kNoDeadline;
   hash.redate_field(field, kNoExpiry);
   return FieldPersisted::kPersisted;
@@ -73,8 +74,10 @@ void expire_hash_fields(const Call& call, TimeUnit unit, int64_t base_ms) {
 
   call.reply().array(call.argc() - list.first);
   ChangedFields changed(call);
+  ElementLookahead ahead(call);
   for (int i = list.first; i < call.argc(); i++) {
-    const FieldExpireResult dated = set_field_deadline(hash, call.arg(i), deadline, conditions);
+    const FieldExpireResult dated =
+        set_field_deadline(hash, call.arg(i), ahead.hash(hash.dict(), i), deadline, conditions);
     if (dated == FieldExpireResult::kDeadlineSet || dated == FieldExpireResult::kExpired)
       changed.add(call.arg(i));
     call.reply().integer(static_cast<int64_t>(dated));
@@ -103,8 +106,9 @@ void hpersist_command(Call& call) {
   if (!check_type(call, hash, Type::kHash)) return;
   call.reply().array(call.argc() - list.first);
   ChangedFields changed(call);
+  ElementLookahead ahead(call);
   for (int i = list.first; i < call.argc(); i++) {
-    const FieldPersisted persisted = persist_field(hash, call.arg(i));
+    const FieldPersisted persisted = persist_field(hash, call.arg(i), ahead.hash(hash.dict(), i));
     if (persisted == FieldPersisted::kPersisted) changed.add(call.arg(i));
     call.reply().integer(static_cast<int64_t>(persisted));
   }
@@ -122,9 +126,11 @@ void report_deadlines(const Call& call, TimeUnit unit, bool remaining) {
   const FieldClock clock = call.ks().field_clock();
   call.reply().array(call.argc() - list.first);
   FieldSearch search;
+  ElementLookahead ahead(call);
   for (int i = list.first; i < call.argc(); i++) {
     HashValue value;
-    if (!found || !hash_get(found.collection(), search, call.arg(i), clock, &value)) {
+    if (!found || !hash_get(found.collection(), search, call.arg(i), clock, &value,
+                            ahead.hash(hash_dict(found.collection()), i))) {
       call.reply().integer(-2);
     } else if (value.deadline == kNoExpiry) {
       call.reply().integer(-1);

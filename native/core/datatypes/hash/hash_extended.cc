@@ -75,8 +75,10 @@ class SetWithDeadline {
     }
     const bool keep = options_.has(kOptKeepTtl);
     std::vector<Slice> revived;
+    ElementLookahead ahead(call_, 2);
     for (int i = list_.first; i < call_.argc(); i += 2) {
-      const HashStored stored = hash.set_field(call_.arg(i), hash.input(i + 1), deadline_, keep);
+      const HashStored stored =
+          hash.set_field(call_.arg(i), hash.input(i + 1), deadline_, keep, ahead.hash(hash.dict(), i));
       if (stored == HashStored::kRevived) revived.push_back(call_.arg(i));
     }
     for (const Slice field : revived) hash.name_field(field);
@@ -175,10 +177,11 @@ class GetWithDeadline {
     if (!check_type(call_, hash, Type::kHash) || !parse_time(hash.clock())) return;
     call_.reply().array(call_.argc() - list_.first);
     ChangedFields changed(call_);
+    ElementLookahead ahead(call_);
     for (int i = list_.first; i < call_.argc(); i++) {
       const Slice field = call_.arg(i);
       HashValue value;
-      if (!hash.get_field(field, &value)) {
+      if (!hash.get_field(field, &value, ahead.hash(hash.dict(), i))) {
         call_.reply().null();
         continue;
       }
@@ -258,9 +261,11 @@ void hgetdel_command(Call& call) {
   // Servers before Valkey 9.1 and Redis 8 lack this command, so replicas and migration targets are sent HDEL.
   ChangedFields deleted(call,
                         hash.had_deadlines() || call.core.replication.recording() || call.ks().clustered());
+  ElementLookahead ahead(call);
   for (int i = list.first; i < call.argc(); i++) {
-    reply_field(call, hash.view_or_none(), call.arg(i), hash.clock());
-    if (hash.remove_field(call.arg(i))) deleted.add(call.arg(i));
+    const uint64_t known = ahead.hash(hash.dict(), i);
+    reply_field(call, hash.view_or_none(), call.arg(i), hash.clock(), known);
+    if (hash.remove_field(call.arg(i), known)) deleted.add(call.arg(i));
   }
   deleted.declare(hash, "hdel");
   if (deleted.count() > 0) deleted.propagate_removal();

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "commands/found_value.h"
+#include "commands/key_batch.h"
 #include "resp/reply_batch.h"
 #include "types/hash/hash.h"
 
@@ -37,6 +38,7 @@ class HashWriter : public KeyWriter {
   [[nodiscard]] bool had_deadlines() const { return had_deadlines_; }
   // `data` is null if the key is missing.
   [[nodiscard]] CollectionView view_or_none() const { return exists() ? view() : CollectionView{}; }
+  [[nodiscard]] const Dict<HashFieldTraits>* dict() const { return exists() ? hash_dict(view()) : nullptr; }
 
   bool get_field(Slice field, HashValue* value, uint64_t hash = 0) {
     return exists() && hash_get(view(), search_, field, clock_, value, hash);

@@ -96,33 +96,18 @@ void geodist_command(Call& call) {
 }
 
 void geohash_command(Call& call) {
-  const FoundZset found = read_zset(call, 1);
-  if (found.wrong) return;
-  call.reply().array(call.argc() - 2);
-  for (int i = 2; i < call.argc(); i++) {
-    double score;
-    if (!found || !zset_score(found.collection(), call.arg(i), &score)) {
-      call.reply().null();
-      continue;
-    }
+  reply_for_members(call, [&](const double* score) {
+    if (score == nullptr) return call.reply().null();
     char text[11];
-    geo::text_of(geo::point_of(score), text);
+    geo::text_of(geo::point_of(*score), text);
     call.reply().bulk({text, sizeof(text)});
-  }
+  });
 }
 
 void geopos_command(Call& call) {
-  const FoundZset found = read_zset(call, 1);
-  if (found.wrong) return;
-  call.reply().array(call.argc() - 2);
-  for (int i = 2; i < call.argc(); i++) {
-    double score;
-    if (!found || !zset_score(found.collection(), call.arg(i), &score)) {
-      call.reply().null_array();
-    } else {
-      reply_point(call, geo::point_of(score));
-    }
-  }
+  reply_for_members(call, [&](const double* score) {
+    score == nullptr ? call.reply().null_array() : reply_point(call, geo::point_of(*score));
+  });
 }
 
 }  // namespace

@@ -123,9 +123,11 @@ bool add_members(const Call& call, const ZaddOptions& options, std::span<const S
   int64_t added = 0, updated = 0;
   double score = 0;
   ZaddResult result = ZaddResult::kSkipped;
-  for (const ScoredArgument& m : members) {
+  Lookahead ahead(members.size(), 1, [members](size_t i) { return members[i].member; });
+  for (size_t i = 0; i < members.size(); i++) {
+    const ScoredArgument& m = members[i];
     score = m.score;
-    result = zset_add(&c, limits, m.member, options.flags, &score, m.hash);
+    result = zset_add(&c, limits, m.member, options.flags, &score, ahead.hash(zset_dict(c), i, m.hash));
     if (result == ZaddResult::kNan) break;
     if (result == ZaddResult::kAdded) added++;
     if (result == ZaddResult::kUpdated) updated++;
@@ -151,8 +153,9 @@ void zrem_command(Call& call) {
   if (!key.exists()) return call.reply().integer(0);
   Collection& c = key.edit();
   int64_t removed = 0;
+  ElementLookahead ahead(call);
   for (int i = 2; i < call.argc(); i++) {
-    if (!zset_remove(&c, call.arg(i), call.known_hash(i))) continue;
+    if (!zset_remove(&c, call.arg(i), ahead.hash(zset_dict(c), i))) continue;
     removed++;
     if (zset_size(c) == 0) break;
   }
@@ -220,23 +223,17 @@ void zcard_command(Call& call) {
   call.reply().integer(found ? static_cast<int64_t>(zset_size(found.collection())) : 0);
 }
 
-void reply_score(const Call& call, const FoundZset& found, int arg) {
-  double score;
-  if (found && zset_score(found.collection(), call.arg(arg), &score, call.known_hash(arg)))
-    return call.reply().real(score);
-  call.reply().null();
-}
-
 void zscore_command(Call& call) {
   const FoundZset found = read_zset(call, 1);
-  if (!found.wrong) reply_score(call, found, 2);
+  if (found.wrong) return;
+  double score = 0;
+  const bool exists = found && zset_score(found.collection(), call.arg(2), &score, call.known_hash(2));
+  exists ? call.reply().real(score) : call.reply().null();
 }
 
 void zmscore_command(Call& call) {
-  const FoundZset found = read_zset(call, 1);
-  if (found.wrong) return;
-  call.reply().array(call.argc() - 2);
-  for (int i = 2; i < call.argc(); i++) reply_score(call, found, i);
+  reply_for_members(
+      call, [&](const double* score) { score == nullptr ? call.reply().null() : call.reply().real(*score); });
 }
 
 void zrank_generic(const Call& call, bool reverse) {

@@ -6,6 +6,7 @@
 
 #include "commands/float_args.h"
 #include "commands/found_value.h"
+#include "commands/key_batch.h"
 #include "resp/reply_batch.h"
 #include "types/zset/zset.h"
 
@@ -76,6 +77,21 @@ struct ZaddOptions {
   unsigned flags = 0;
   bool changed = false;  // CH: counts updates, too
 };
+// Replies with an array for the members from argument 2 on: reply_one(const double* score), with null for a
+// missing member.
+template <class F>
+void reply_for_members(const Call& call, const F& reply_one) {
+  const FoundZset found = read_zset(call, 1);
+  if (found.wrong) return;
+  const CollectionView c = found ? found.collection() : CollectionView{};
+  call.reply().array(call.argc() - 2);
+  ElementLookahead ahead(call);
+  for (int i = 2; i < call.argc(); i++) {
+    double score = 0;
+    reply_one(found && zset_score(c, call.arg(i), &score, ahead.hash(zset_dict(c), i)) ? &score : nullptr);
+  }
+}
+
 struct ScoredArgument {
   double score;
   Slice member;

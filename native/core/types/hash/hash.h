@@ -96,6 +96,10 @@ void hash_share_names(Collection* c, Slice field, uint64_t identity);
 // The same for a hash that has just been loaded (NameOrigin::kLoad).
 void hash_share_loaded_names(Collection* c);
 
+// Null unless it is a BigHash.
+inline const Dict<HashFieldTraits>* hash_dict(CollectionView c) {
+  return c.encoding == Encoding::kHashtable ? &static_cast<const BigHash*>(c.data)->dict : nullptr;
+}
 // Includes hidden (expired) fields.
 size_t hash_size(CollectionView c);
 bool hash_has_deadlines(CollectionView c);

@@ -5,6 +5,7 @@
 #include "base/math/numbers.h"
 #include "base/memory/alloc.h"
 #include "base/threads/time_slice.h"
+#include "dict/lookahead.h"
 #include "types/defrag.h"
 #include "types/table_walk.h"
 
@@ -100,23 +101,8 @@ bool intset_add(Collection* c, const EncodingLimits& limits, int64_t number) {
   return added;
 }
 
-// Looks up members in batches, hashing them and prefetching their buckets and elements first. f(index, hash)
-// returns false to stop.
-constexpr size_t kBatch = 16;
-template <class F>
-void for_each_hashed(const MemberDict& dict, std::span<const Slice> members, uint64_t first, F&& f) {
-  uint64_t hashes[kBatch];
-  for (size_t from = 0; from < members.size(); from += kBatch) {
-    const size_t n = std::min(kBatch, members.size() - from);
-    for (size_t i = 0; i < n; i++) {
-      hashes[i] = hash_bytes(members[from + i], from + i == 0 ? first : 0);
-      if (n > 1) dict.prefetch_bucket(hashes[i]);
-    }
-    for (size_t i = 0; n > 1 && i < n; i++) dict.prefetch_elem(hashes[i]);
-    for (size_t i = 0; i < n; i++) {
-      if (!f(from + i, hashes[i])) return;
-    }
-  }
+auto lookahead(std::span<const Slice> members) {
+  return Lookahead(members.size(), 1, [members](size_t i) { return members[i]; });
 }
 
 }  // namespace
@@ -233,12 +219,10 @@ size_t set_add_all(Collection* c, const EncodingLimits& limits, std::span<const 
   size_t added = 0;
   size_t i = 0;
   for (; i < members.size() && !is_big(*c); i++) added += set_add(c, limits, members[i]) ? 1 : 0;
-  if (i == members.size()) return added;
-  const std::span<const Slice> rest = members.subspan(i);
-  for_each_hashed(big(*c), rest, i == 0 ? hash : 0, [&](size_t at, uint64_t h) {
-    added += big_add(big(*c), rest[at], h) ? 1 : 0;
-    return true;
-  });
+  for (auto ahead = lookahead(members); i < members.size(); i++) {
+    const uint64_t known = ahead.hash(&big(*c), i, i == 0 ? hash : 0);
+    added += big_add(big(*c), members[i], hash_bytes(members[i], known)) ? 1 : 0;
+  }
   return added;
 }
 
@@ -251,11 +235,11 @@ size_t set_remove_all(Collection* c, std::span<const Slice> members, uint64_t ha
     return removed;
   }
   BigSet& set = big(*c);
-  for_each_hashed(set, members, hash, [&](size_t at, uint64_t h) {
-    if (!big_remove(set, members[at], h)) return true;
-    removed++;
-    return !set.empty();
-  });
+  auto ahead = lookahead(members);
+  for (size_t i = 0; i < members.size() && !set.empty(); i++) {
+    const uint64_t known = ahead.hash(&set, i, i == 0 ? hash : 0);
+    removed += big_remove(set, members[i], hash_bytes(members[i], known)) ? 1 : 0;
+  }
   return removed;
 }
 
@@ -265,10 +249,9 @@ void set_contains_all(CollectionView c, std::span<const Slice> members, bool* fo
     return;
   }
   const MemberDict& dict = big(c);
-  for_each_hashed(dict, members, 0, [&](size_t at, uint64_t hash) {
-    found[at] = dict.find(members[at], hash) != nullptr;
-    return true;
-  });
+  auto ahead = lookahead(members);
+  for (size_t i = 0; i < members.size(); i++)
+    found[i] = dict.find(members[i], hash_bytes(members[i], ahead.hash(&dict, i))) != nullptr;
 }
 
 // ------------------------------------------------------------------ CollectionOps

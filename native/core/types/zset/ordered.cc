@@ -120,17 +120,9 @@ OrderedMembers::Place OrderedMembers::last() const {
 OrderedMembers::Leaf* OrderedMembers::locate(Path* path, const ScoredMember* m, unsigned* at) const {
   NarrowingComparer comparer(m->bytes());
   // By (I1) the member is in the last child whose smallest member is not above it.
-  void* node = root_;
-  const auto not_above = [&](double score, const ScoredMember* x) {
-    return score != m->score ? score < m->score : x == m || comparer.is_not_above(x->bytes());
-  };
-  for (unsigned level = 0; level < height_; level++) {
-    auto* inner = static_cast<Inner*>(node);
-    path->node[level] = inner;
-    path->child[level] = lower(inner->scores, inner->keys, inner->count, not_above) - 1;
-    node = inner->children[path->child[level]];
-  }
-  auto* leaf = static_cast<Leaf*>(node);
+  Leaf* const leaf = descend(path, m->score, [&](double /*score*/, const ScoredMember* x) {
+    return x == m || comparer.is_not_above(x->bytes());
+  });
   *at = leaf->index_of(m);
   return leaf;
 }
@@ -238,8 +230,9 @@ void OrderedMembers::insert(ScoredMember* m) {
   Path path;
   const Slice bytes = m->bytes();
   const auto below = [&](double score, const ScoredMember* x) { return before(score, x, m->score, bytes); };
-  Leaf* leaf = descend(&path, below);
-  if (leaf->count == kLeafMax && height_ > 0 && share_with_sibling(path)) leaf = descend(&path, below);
+  Leaf* leaf = descend(&path, m->score, below);
+  if (leaf->count == kLeafMax && height_ > 0 && share_with_sibling(path))
+    leaf = descend(&path, m->score, below);
   const unsigned at = leaf->count_below(m->score, below);
   size_++;
   for (unsigned level = 0; level < height_; level++) path.node[level]->sizes[path.child[level]]++;

@@ -19,6 +19,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <optional>
 #include <span>
 
 #include "base/check.h"
@@ -120,10 +121,25 @@ class OrderedMembers {
   static bool before(double score, const ScoredMember* m, double other, const Slice& bytes) {
     return score != other ? score < other : compare(m->bytes(), bytes) < 0;
   }
-  // Binary search: how many of the n sorted members satisfy `below`.
+  // How many of the node's keys satisfy `below`. With a `score`, see count_below().
   template <class Below>
-  static unsigned lower(const double* scores, ScoredMember* const* members, unsigned n, Below&& below) {
-    return first_not_below(0, n, [&](unsigned i) { return below(scores[i], members[i]); });
+  static unsigned lower(const Inner& node, std::optional<double> score, const Below& below) {
+    unsigned first = 0, end = node.count;
+    if (score) {
+      first = count_cheaply_below(end, [&](unsigned i) { return node.scores[i] < *score; });
+      if (first == end || node.scores[first] != *score) return first;
+      end = count_cheaply_below(end, [&](unsigned i) { return node.scores[i] <= *score; });
+    }
+    return first_not_below(first, end - first,
+                           [&](unsigned i) { return below(node.scores[i], node.keys[i]); });
+  }
+  // Prefetches the whole child, so that the misses of its search overlap.
+  static void* enter(const Inner& node, unsigned child) {
+    constexpr size_t kCacheLine = 64;
+    char* const bytes = static_cast<char*>(node.children[child]);
+#pragma GCC unroll 16
+    for (size_t at = 0; at < sizeof(Inner); at += kCacheLine) prefetch(bytes + at);
+    return bytes;
   }
 
   Leaf* new_leaf(unsigned capacity);
@@ -132,10 +148,10 @@ class OrderedMembers {
   void free_tree(void* node, unsigned height);
   // The leaf in which `below` turns false.
   template <class Below>
-  Leaf* descend(Path* path, Below&& below) const;
+  Leaf* descend(Path* path, double score, Below&& below) const;
   // Also counts the members before it.
   template <class Below>
-  const Leaf* descend_counting(size_t* rank, Below&& below) const;
+  const Leaf* descend_counting(size_t* rank, std::optional<double> score, Below&& below) const;
   Leaf* descend_to(Path* path, size_t* rank) const;
   // Finds the leaf and index of m, which must be in the tree.
   Leaf* locate(Path* path, const ScoredMember* m, unsigned* at) const;
@@ -186,14 +202,15 @@ inline void OrderedMembers::Place::prefetch_member(unsigned distance, bool back)
 }
 
 template <class Below>
-const OrderedLeaf* OrderedMembers::descend_counting(size_t* rank, Below&& below) const {
+const OrderedLeaf* OrderedMembers::descend_counting(size_t* rank, std::optional<double> score,
+                                                    Below&& below) const {
   const void* node = root_;
   for (unsigned h = height_; h > 0; h--) {
     const auto* inner = static_cast<const Inner*>(node);
-    const unsigned n = lower(inner->scores, inner->keys, inner->count, below);
+    const unsigned n = lower(*inner, score, below);
     const unsigned child = n == 0 ? 0 : n - 1;
+    node = enter(*inner, child);
     for (unsigned i = 0; i < child; i++) *rank += inner->sizes[i];
-    node = inner->children[child];
   }
   return static_cast<const Leaf*>(node);
 }
@@ -202,7 +219,7 @@ template <class Below>
 size_t OrderedMembers::count_below(Below&& below) const {
   if (root_ == nullptr) return 0;
   size_t rank = 0;
-  const Leaf* const leaf = descend_counting(&rank, below);
+  const Leaf* const leaf = descend_counting(&rank, std::nullopt, below);
   return rank + first_not_below(0, leaf->count,
                                 [&](unsigned i) { return below(leaf->member(i)->score, leaf->member(i)); });
 }
@@ -211,19 +228,19 @@ template <class Below>
 size_t OrderedMembers::count_below(double score, Below&& below) const {
   if (root_ == nullptr) return 0;
   size_t rank = 0;
-  const Leaf* const leaf = descend_counting(&rank, below);
+  const Leaf* const leaf = descend_counting(&rank, score, below);
   return rank + leaf->count_below(score, below);
 }
 
 template <class Below>
-OrderedMembers::Leaf* OrderedMembers::descend(Path* path, Below&& below) const {
+OrderedMembers::Leaf* OrderedMembers::descend(Path* path, double score, Below&& below) const {
   void* node = root_;
   for (unsigned level = 0; level < height_; level++) {
     auto* inner = static_cast<Inner*>(node);
-    const unsigned n = lower(inner->scores, inner->keys, inner->count, below);
+    const unsigned n = lower(*inner, score, below);
     path->node[level] = inner;
     path->child[level] = n == 0 ? 0 : n - 1;
-    node = inner->children[path->child[level]];
+    node = enter(*inner, path->child[level]);
   }
   return static_cast<Leaf*>(node);
 }

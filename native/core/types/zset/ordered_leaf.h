@@ -49,6 +49,16 @@ unsigned first_not_below(unsigned from, unsigned n, const Below& below) {
   return from;
 }
 
+// The same from 0 and without branches, for a test that is cheap. It may repeat a test, or make a needless
+// one.
+template <class Below>
+[[gnu::always_inline]] inline unsigned count_cheaply_below(unsigned n, const Below& below) {
+  if (n == 0) return 0;
+  unsigned from = 0;
+  for (; n > 1; n -= n / 2) from += static_cast<unsigned>(below(from + n / 2 - 1)) * (n / 2);
+  return from + static_cast<unsigned>(below(from));
+}
+
 // Its slots follow it.
 class OrderedLeaf {
  public:
@@ -69,9 +79,9 @@ class OrderedLeaf {
     const uint64_t wanted = hint_of(key);
     const unsigned first = first_with_hint(wanted);
     if (first == count || hint(first) != wanted) return first;
-    return first_not_below(first, first_with_hint(wanted + 1) - first, [&](unsigned i) {
-      return below(wanted % 2 == 0 ? score : member(i)->score, member(i));
-    });
+    return first_not_below(
+        first, count_cheaply_below(count, [&](unsigned i) { return hint(i) <= wanted; }) - first,
+        [&](unsigned i) { return below(wanted % 2 == 0 ? score : member(i)->score, member(i)); });
   }
 
   void insert(unsigned at, ScoredMember* m);
@@ -111,7 +121,7 @@ class OrderedLeaf {
   [[nodiscard]] uint64_t rough_key(uint64_t hint) const { return (hint / 2 + base_) << shift_ | hint % 2; }
   // Or with the next higher one.
   [[nodiscard]] unsigned first_with_hint(uint64_t wanted) const {
-    return first_not_below(0, count, [&](unsigned i) { return hint(i) < wanted; });
+    return count_cheaply_below(count, [&](unsigned i) { return slots()[i] < wanted << kPointerBits; });
   }
   // Leaves the hints as they are.
   void choose_range(uint64_t low, uint64_t high, unsigned min_shift);

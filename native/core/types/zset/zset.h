@@ -126,6 +126,10 @@ Collection zset_of(Listpack lp, const EncodingLimits& limits);
 [[nodiscard]] bool zset_has_scores(const ListpackView& lp);
 void zset_destroy(const Collection& c);
 
+// Null unless it is a skiplist.
+inline const Dict<ScoredMemberTraits>* zset_dict(CollectionView c) {
+  return c.encoding == Encoding::kSkiplist ? &static_cast<const BigZset*>(c.data)->dict : nullptr;
+}
 size_t zset_size(CollectionView c);
 // In these functions, `hash` is the member's precomputed hash, or 0.
 bool zset_score(CollectionView c, Slice member, double* score, uint64_t hash = 0);
