@@ -49,6 +49,21 @@ test('HELLO, RESET and a new connection select it too, and a failed login does n
   expect(await databaseOf(fresh)).toBe(3);
 });
 
+test('a login as a user of several databases returns to the selected one', async () => {
+  const { server, client } = await startServer(['--acl-select-database', 'yes']);
+  await run(client, 'ACL SETUSER app on >pw db=7 ~* +@all', 'ACL SETUSER admin on >pw ~* +@all');
+  await run(client, 'AUTH app pw', 'AUTH admin pw');
+  expect(await databaseOf(client)).toBe(0);
+  const source = (await startServer([])).client;
+  const migrate = (user: string) =>
+    source.send('MIGRATE', '127.0.0.1', server.port, 'k', 3, 5000, 'COPY', 'REPLACE', 'AUTH2', user, 'pw');
+  await run(source, 'SET k v');
+  await run(client, 'SELECT 3', 'AUTH app pw', 'AUTH admin pw');
+  expect(await databaseOf(client)).toBe(3);
+  expect(await migrate('admin')).toBe('OK');
+  expect(await migrate('app')).toMatchObject({ message: expect.stringContaining('NOPERM') });
+});
+
 test('the keys of a slot are listed and counted only in a permitted database', async () => {
   const [{ server, client: admin }] = await createCluster(1, 0, '--cluster-databases', '8');
   await run(admin, 'SET k other', 'SELECT 3', 'SET {k}own 1', 'ACL SETUSER app on >pw db=3 ~* +@all');

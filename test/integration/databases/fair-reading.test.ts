@@ -51,6 +51,24 @@ test('a request passes the pipelines of another database', async () => {
   expect(await commandsAheadOfQuietClient()).toBeLessThanOrEqual(2 * DEPTH);
 });
 
+test("a database does not wait for a neighbour's slow command after each read", async () => {
+  const { server, noisy, quiet } = await start();
+  const slow = "for i = 1, 5e6 do end redis.call('SELECT', 1) return redis.call('INCR', 'rounds')";
+  const read = 'x'.repeat(32 * 1024);
+  process.kill(server.pid, 'SIGSTOP');
+  void quiet.pipeline(Array(CONNECTIONS).fill(['EVAL', slow, 0, read])).catch(() => {});
+  const replies = noisy.map((client) =>
+    client.pipeline([
+      ['GET', 'rounds'],
+      ['SET', 'k', read],
+    ]),
+  );
+  await new Promise(setImmediate);
+  process.kill(server.pid, 'SIGCONT');
+  const rounds = (await Promise.all(replies)).map(([count]) => Number(count));
+  expect(Math.max(...rounds)).toBeLessThan(CONNECTIONS / 2);
+});
+
 test.each([
   ['without limits', ['--database-maxmemory', '']],
   ['with appendfsync always', ['--appendonly', 'yes', '--appendfsync', 'always']],

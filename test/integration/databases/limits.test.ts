@@ -126,10 +126,20 @@ test('a lock in a full database can be renewed, but not taken', async () => {
   await set('maxmemory-policy', 'noeviction');
   await noisy.send('SET', 'lock', 'token', 'EX', 100);
   await noisy.send('SET', 'numbered', 123456, 'EX', 100);
+  await noisy.send('SET', 'long', 'x'.repeat(2000), 'EX', 100);
   await overfill();
   expect(await noisy.send('SET', 'numbered', 123456, 'EX', 200)).toBe('OK');
+  expect(await noisy.send('SET', 'long', 'x'.repeat(2000), 'EX', 200)).toBe('OK');
   const commands = ['SET lock token EX 200', 'SET lock other EX 200', 'SET new token EX 200'];
   expect(await noisy.pipeline(commands.map(words))).toMatchObject(['OK', FULL, FULL]);
+});
+
+test('a script is refused after a write that has changed nothing', async () => {
+  await set('maxmemory-policy', 'noeviction');
+  await overfill();
+  const slide =
+    "redis.call('ZREMRANGEBYSCORE', 'window', 0, 1) return redis.call('ZADD', 'window', 2, 'now')";
+  expect(await noisy.send('EVAL', slide, 0)).toMatchObject(FULL);
 });
 
 test('a full database gets no new index', async () => {

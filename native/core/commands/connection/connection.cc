@@ -45,7 +45,7 @@ void select_command(Call& call) {
   } else if (index < 0 || index >= call.ks().databases()) {
     call.reply().error("ERR DB index is out of range");
   } else {
-    call.client.db = static_cast<int>(index);
+    call.client.db = call.client.chosen_db = static_cast<int>(index);
     call.reply().ok();
   }
 }
@@ -198,7 +198,7 @@ void reset_command(Call& call) {
   call.core.tracking.disable(&c);
   call.core.pubsub.forget(&c);
   c.flags.pubsub = false;
-  c.db = 0;
+  c.db = c.chosen_db = 0;
   c.reply.resp = static_cast<uint8_t>(call.core.settings.client_default_resp);
   set_default_user(call.core, c);
   c.name.clear();

@@ -10,6 +10,7 @@
 #include "engine/memory/eviction.h"
 #include "engine/scripting/scripts.h"
 #include "keyspace/adaptive/adaptive_policy.h"
+#include "keyspace/plain_string.h"
 #include "search/index/catalog.h"
 
 namespace kvasir {
@@ -40,9 +41,8 @@ bool renews_lock(const Keyspace& ks, const Database& db, const Command& command,
                  std::span<const Slice> argv) {
   if (command.fullname != "set" || argv.size() == 3) return false;
   const Entry* const e = db.find(ks.ref(argv[1]));
-  if (e == nullptr || e->expire_ms() == kNoExpiry || !(e->embedded() || e->is_int())) return false;
-  std::array<char, 24> digits{};
-  return e->string_value(digits.data()) == argv[2];
+  if (e == nullptr || e->expire_ms() == kNoExpiry || e->type() != Type::kString || e->is_cold()) return false;
+  return e->string_size() == argv[2].size && PlainString(*e).bytes() == argv[2];
 }
 
 // The largest value that the command would store, as far as that is known before it runs.

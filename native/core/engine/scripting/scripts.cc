@@ -263,7 +263,7 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
     core_.database_stats.of(runner_->client.db).refusals++;
     return kNoMemoryRoom;
   }
-  if (core_.keyspace.limits_any_database() && !written_ && !execution_->changed && !replaying &&
+  if (core_.keyspace.limits_any_database() && !execution_->changed && !replaying &&
       (flags_ & kProgramAllowOom) == 0 &&
       parts_.limits.refuses_command(execution_->client, runner_->client.db, *cmd, argv, cmd->flags)) {
     return kNoDatabaseRoom;

@@ -105,6 +105,8 @@ void MigrateLinks::link_connected(OutboundLink& link) {
     out.arg(Slice("AUTH"));
     for (const std::string& word : migration_->auth) out.arg(Slice(word));
     attempt_.setup_replies++;
+    // With acl-select-database, a login can change the database.
+    active_.selected_db.reset();
   }
   if (active_.selected_db != migration_->target_db) {
     out.begin(2);

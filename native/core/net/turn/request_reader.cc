@@ -87,6 +87,9 @@ void RequestReader::receive() {
     read(c);
   });
   if (shares_.has_waiting()) [[unlikely]] {
+    Core& core = parts_.core;
+    core.book_database_stats(core.database_stats.running());
+    shares_.resize(core.database_stats);
     shares_.serve(!has_shares() || turn_.halted, [this](Connection& c) {
       if (const IoChannel::Input* const input = io_threads_.take_deferred_input(c))
         return queue_parsed(c, *input);

@@ -26,9 +26,9 @@ void set_user(const Core& core, Client& c, User* user, bool authenticated) {
   c.flags.ever_authenticated = true;
   if (!core.settings.acl_select_database) return;
   const auto allowed = allowed_databases(*user);
-  if (allowed.has_value() && allowed->size() == 1 && allowed->front() < core.keyspace.databases()) {
-    c.db = allowed->front();
-  }
+  const bool has_one =
+      allowed.has_value() && allowed->size() == 1 && allowed->front() < core.keyspace.databases();
+  c.db = has_one ? allowed->front() : c.chosen_db;
 }
 
 }  // namespace

@@ -102,6 +102,7 @@ struct Client {
   Reply reply;
   ClientFlags flags;
   int db = 0;
+  int chosen_db = 0;  // by SELECT; `db` differs after a login with acl-select-database
   Blocked blocked = Blocked::kNo;
   User* user = nullptr;
   const Command* last_command = nullptr;

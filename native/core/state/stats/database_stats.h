@@ -27,6 +27,8 @@ class DatabaseStats {
   [[nodiscard]] int running() const { return running_; }
   // The running database lacks what has happened since the last enter().
   DatabaseCounters& of(int db) { return counters_[static_cast<size_t>(db)]; }
+  // Of all databases, up to the last enter().
+  [[nodiscard]] uint64_t total_ns() const { return booked_.ns; }
 
   // Makes `db` the running database. `now` has the server's totals.
   void enter(int db, const CommandTotals& now) {
