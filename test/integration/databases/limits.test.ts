@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { clientInDatabase, dbstats } from '../../support/dbstats.js';
 import { type RunningKvasir, runKvasir, startKvasir } from '../../support/kvasir.js';
-import { linked, same } from '../../support/replication.js';
+import { infoField, linked, same } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
 import { fill, MB } from '../../support/tier.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
@@ -140,6 +140,18 @@ test('a script is refused after a write that has changed nothing', async () => {
   const slide =
     "redis.call('ZREMRANGEBYSCORE', 'window', 0, 1) return redis.call('ZADD', 'window', 2, 'now')";
   expect(await noisy.send('EVAL', slide, 0)).toMatchObject(FULL);
+});
+
+test('scripts that delete first cannot displace the keys of a neighbour', async () => {
+  await fill(quiet, 'page', 100, 5000);
+  const used = Number(await infoField(admin, 'used_memory'));
+  await set('noeviction-databases', '1');
+  await set('maxmemory', `${used + 8 * MB}`);
+  const grow = "redis.call('DEL', 'last') redis.call('MSET', 'last', 1, ARGV[1], string.rep('x', 20000))";
+  const replies = await noisy.pipeline(Array.from({ length: 1000 }, (_, i) => ['EVAL', grow, 0, i]));
+  expect(replies.at(-1)).toMatchObject(FULL);
+  expect((await dbstats(admin, 1)).bytes).toBeGreaterThan(2 * MB);
+  expect([await quiet.send('DBSIZE'), await noisy.send('DEL', 0)]).toEqual([100, 1]);
 });
 
 test('a full database gets no new index', async () => {

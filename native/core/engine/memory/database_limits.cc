@@ -20,6 +20,8 @@ namespace {
 constexpr size_t kOwedPerAddedByte = 2;
 // Writes are refused while they owe this part of the limit.
 constexpr size_t kLimitPerMaxDebt = 8;
+// Above this part of maxmemory, scripts cannot write to a database that has twice its limit.
+constexpr size_t kCrowdedPercent = 90;
 
 // The database that the argument names, or `otherwise`.
 int database_named(const Keyspace& ks, Slice argument, int otherwise) {
@@ -27,11 +29,15 @@ int database_named(const Keyspace& ks, Slice argument, int otherwise) {
   return parse_i64(argument, &db) && db >= 0 && db < ks.databases() ? static_cast<int>(db) : otherwise;
 }
 
-// Moving elements is never refused, so that a full queue can drain.
-bool may_grow_database(const Command& command, uint64_t flags) {
+bool creates_index(const Command& command) {
   constexpr std::array<std::string_view, 4> kIndexing{"ft.create", "ft._createifnx", "ft.alter",
                                                       "ft._alterifnx"};
-  if (command.db_args == DbArgs::kMove || std::ranges::contains(kIndexing, command.fullname)) return true;
+  return std::ranges::contains(kIndexing, command.fullname);
+}
+
+// Moving elements is never refused, so that a full queue can drain.
+bool may_grow_database(const Command& command, uint64_t flags) {
+  if (command.db_args == DbArgs::kMove || creates_index(command)) return true;
   return (flags & kCmdDenyoom) != 0 && !command.has(Trait::kMovesElements) && has_keys(command);
 }
 
@@ -89,11 +95,26 @@ bool DatabaseLimits::refuses_command(const Client& c, int db, const Command& com
   if (limit == 0) return false;
   const size_t excess = target.bytes_over_limit();
   const size_t owed = std::min(debt_of(target).of_writes, excess);
-  const bool is_full = excess > 0 && (!can_evict_from(core_, target) || owed > limit / kLimitPerMaxDebt);
+  const bool is_full = excess > 0 && (!can_evict_from(core_, target) || owed > limit / kLimitPerMaxDebt ||
+                                      creates_index(command));
   // A value above the limit would evict all other keys, and then itself.
   if (!is_full && largest_value(core_.keyspace, db, command, argv) <= limit) return false;
   if (!may_grow_database(command, flags) || !obeys_database_limits(core_, c, command)) return false;
   if (renews_lock(core_.keyspace, target, command, argv)) return false;
+  core_.database_stats.of(target.id()).refusals++;
+  return true;
+}
+
+// Once a script has changed something, it must run to its end. So it can grow a full database.
+bool DatabaseLimits::refuses_first_change(const Client& c, int db, const Command& command,
+                                          std::span<const Slice> argv, bool allows_oom) {
+  const Database& target = target_of(db, command, argv);
+  const auto maxmemory = static_cast<size_t>(core_.settings.maxmemory);
+  const bool displaces_others = maxmemory != 0 && target.bytes_over_limit() > target.limit() &&
+                                used_memory() > maxmemory / 100 * kCrowdedPercent &&
+                                !can_evict_from(core_, target);
+  if (!displaces_others || (command.flags & kCmdWrite) == 0 || !obeys_database_limits(core_, c, command))
+    return !allows_oom && refuses_command(c, db, command, argv, command.flags);
   core_.database_stats.of(target.id()).refusals++;
   return true;
 }

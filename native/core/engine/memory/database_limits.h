@@ -37,6 +37,9 @@ class DatabaseLimits {
   bool refuses_request(const Client& c, const Pending& p, uint64_t flags);
   bool refuses_command(const Client& c, int db, const Command& command, std::span<const Slice> argv,
                        uint64_t flags);
+  // For a command of a script that has changed nothing yet.
+  bool refuses_first_change(const Client& c, int db, const Command& command, std::span<const Slice> argv,
+                            bool allows_oom);
 
   // Precedes a command that runs in database `db`, of the client or of its script or transaction.
   void begin_command(const Client& c, int db, const Pending& p);

@@ -264,8 +264,8 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
     return kNoMemoryRoom;
   }
   if (core_.keyspace.limits_any_database() && !execution_->changed && !replaying &&
-      (flags_ & kProgramAllowOom) == 0 &&
-      parts_.limits.refuses_command(execution_->client, runner_->client.db, *cmd, argv, cmd->flags)) {
+      parts_.limits.refuses_first_change(execution_->client, runner_->client.db, *cmd, argv,
+                                         (flags_ & kProgramAllowOom) != 0)) {
     return kNoDatabaseRoom;
   }
   if (const char* const error = script_memory_error(core_, *execution_, *cmd)) return error;
