@@ -271,7 +271,7 @@ export class Links {
     if (node !== view().myself && password !== '') requests.push(['AUTH', ...(user ? [user] : []), password]);
     const ignored = requests.length;
     if (config.int('client-default-resp') !== 2) requests.push(['HELLO', 2]);
-    if (db !== 0) requests.push(['SELECT', db]);
+    if (db !== 0 || config.bool('acl-select-database')) requests.push(['SELECT', db]);
     const replies = await Promise.all(requests.map((request) => connection.request(request)));
     for (const reply of replies.slice(ignored))
       if (reply instanceof ReplyError) throw this.explain(node, reply);

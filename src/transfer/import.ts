@@ -22,12 +22,13 @@ export async function runImport(
 ): Promise<void> {
   const identity = await identityOf(target);
   const earlier = findEarlierCopies(identity);
-  const { isReplicated, copy } = await transfer.run({ ...options, advise });
+  const { isReplicated, isWithinLimits, copy } = await transfer.run({ ...options, advise });
   if (!isReplicated)
     return report.warning('The import is complete on the primary. Check its replicas before clients switch.');
   removeCopies(earlier, sourcePath, report);
   if (copy !== null && policy.undoDir === undefined) markAsSucceeded(copy.directory, identity);
-  report.ok('The import is complete. Clients can switch to the target now.');
+  if (isWithinLimits) report.ok('The import is complete. Clients can switch to the target now.');
+  else report.warning('The import is complete. Raise the limit before clients switch.');
 }
 
 const advise: RunOptions['advise'] = ({ isVerified, targetWasEmpty }) => {

@@ -23,7 +23,7 @@ import {
 import type { Deployment } from './server/deployment.js';
 import { EvictionGuard, MemoryError, payloadMemory } from './server/eviction-guard.js';
 import { libraryName } from './server/library.js';
-import { exemptFromLimits } from './server/limits.js';
+import { exemptFromLimits, findExcess } from './server/limits.js';
 import { announceImport, requireNoOppositeImport, requireNoOtherImport } from './server/other-imports.js';
 import { Replicas } from './server/replicas.js';
 import { type CompactionRule, isSeries, readRules } from './server/series.js';
@@ -53,6 +53,8 @@ export interface Outcome {
   readonly isVerified: boolean;
   /** False if a replica of the target is not known to have the keys. */
   readonly isReplicated: boolean;
+  /** False if a database is above its `database-maxmemory`. */
+  readonly isWithinLimits: boolean;
   readonly copy: UndoCopy | null;
 }
 
@@ -166,6 +168,9 @@ export class Transfer {
       report.warning(
         `The source has evicted ${counted(evicted, 'key')} meanwhile. The target lacks those too.`,
       );
+    // Clients switch while the changes are followed.
+    const excess = await findExcess(target);
+    for (const warning of excess) report.warning(warning);
     if (replication !== null) await this.#follow(replication, follows ? stopped : null, interrupted);
 
     await this.#requireNoEvictions();
@@ -181,7 +186,7 @@ export class Transfer {
     if (this.#deletions !== null) report.line(this.#deletions.describe(true));
     if (this.#copy !== null) report.line(this.#copy.advice);
     if (writer.skipped.count > 0) report.warning(`Skipped items: ${writer.skipped.count}.`);
-    return { isVerified, isReplicated: lag === null, copy: this.#copy };
+    return { isVerified, isReplicated: lag === null, isWithinLimits: excess.length === 0, copy: this.#copy };
   }
 
   async #save(failure: Promise<never>): Promise<Safeguard> {

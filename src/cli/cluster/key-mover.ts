@@ -6,7 +6,7 @@
 import { printable } from '../../base/printable.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Address } from '../../client/address.js';
-import { inEachDatabase } from '../../client/cluster/keys.js';
+import { databases, inEachDatabase } from '../../client/cluster/keys.js';
 import { peerAddress } from '../../client/cluster/peer-address.js';
 import type { ClusterView, Member } from '../../client/cluster/view.js';
 import type { Access, Argument, Requester, Value } from '../../client/connection.js';
@@ -31,6 +31,8 @@ export class KeyMover {
   ) {}
 
   async moveSlot(slot: number, from: Member, to: Member): Promise<void> {
+    // A user who cannot see all databases is refused before the slot is open.
+    await databases(from.connection);
     await to.connection.ask(['CLUSTER', 'SETSLOT', slot, 'IMPORTING', from.id]);
     await from.connection.ask(['CLUSTER', 'SETSLOT', slot, 'MIGRATING', to.id]);
     await this.finishSlot(slot, from, to);

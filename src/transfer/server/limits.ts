@@ -1,7 +1,9 @@
 /** Keeps the limits of a target's databases from refusing or evicting what a transfer writes. */
+import { sumDatabases } from '../../base/database-stats.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { LIMITS } from '../../client/cluster/limits.js';
 import { NodeError } from '../../client/errors.js';
+import type { Deployment } from './deployment.js';
 import type { Shard } from './shard.js';
 
 /** Valkey and earlier releases have neither the command nor the limits. @throws NodeError if a limit would apply */
@@ -16,4 +18,15 @@ export async function exemptFromLimits(shard: Shard): Promise<void> {
       shard.name,
       `${LIMITS} could refuse or evict the keys. Give the user +client|no-limit. Nothing was written.`,
     );
+}
+
+/** A warning for each database that clients would find above its limit. */
+export async function findExcess(target: Deployment): Promise<string[]> {
+  const only = target.confinement?.db;
+  return sumDatabases(await target.each((shard) => shard.info('dbstats'))).flatMap(({ db, fullness }) =>
+    fullness !== null && fullness > 1 && (only ?? db) === db
+      ? `Database ${db} of the target has ${Math.ceil(100 * fullness)} % of its limit, so writes of clients would evict ` +
+        `its keys or fail. Raise ${LIMITS}.`
+      : [],
+  );
 }

@@ -143,7 +143,11 @@ test('a limit neither refuses nor evicts what an import or a restore writes', as
     '+client|no-limit',
   );
   await runImport(0, source.address, address, '--no-follow');
-  await runImport(0, source.address, address, '--db', '0:1');
+  const output = await runImport(0, source.address, address, '--db', '0:1');
+  expect(output.match(/Database \d+ of the target has \d+ % of its limit/g)).toEqual([
+    expect.stringContaining('Database 1'),
+  ]);
+  expect(output).not.toContain('can switch');
   await store.restore(address, { db: { from: 0, to: 2 } });
   expect(`${await client.send('INFO', 'keyspace')}`.match(/keys=\d+/g)).toEqual(Array(3).fill('keys=100'));
 });

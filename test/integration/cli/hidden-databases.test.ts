@@ -38,6 +38,7 @@ test('a move key by key stops before it would drop the keys of a hidden database
   const { nodes, reshard } = await startCluster(`${USER} -config`);
   expect(await tool(1, ...reshard, '--legacy')).toContain(HIDDEN);
   expect(await run(nodes[0]!.client, 'SELECT 7', 'GET {06S}')).toEqual(['OK', 'v']);
+  expect(await nodes[0]!.client.send('CLUSTER', 'NODES')).not.toContain('->-');
 });
 
 test('cluster check passes, and says that it does not count hidden databases', async () => {
