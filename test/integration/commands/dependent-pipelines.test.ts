@@ -14,6 +14,7 @@ test.each([
   ['LRANGE events 0 -1', 'INCR batches', 'DEL events'],
   ['LRANGE events 0 -1', 'LTRIM events 1 0'],
   ['BLPOP bell 0.01', 'LRANGE events 0 -1', 'INCR batches', 'DEL events'],
+  ['BLPOP bell 0.01', 'LRANGE events 0 -1', ...Array(200).fill('GET batches'), 'DEL events'],
   ['LRANGE events 0 -1', 'FLUSHDB'],
   ['LRANGE events 0 -1', 'MULTI', 'UNLINK events', 'EXEC'],
   ['LRANGE other 0 -1', 'LRANGE events 0 -1', 'PING', 'DEL events'],

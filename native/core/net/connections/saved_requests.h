@@ -12,7 +12,10 @@ namespace kvasir {
 class SavedRequests {
  public:
   void push_front(SavedRequest request) { count(requests_.emplace_front(std::move(request))); }
-  void push_back(SavedRequest request) { count(requests_.emplace_back(std::move(request))); }
+  void push_back(SavedRequest request) {
+    count(requests_.emplace_back(std::move(request)));
+    separable_tail = 0;
+  }
   SavedRequest pop_front() {
     SavedRequest first = std::move(requests_.front());
     requests_.pop_front();
@@ -28,6 +31,9 @@ class SavedRequests {
   [[nodiscard]] auto end() const { return requests_.end(); }
   [[nodiscard]] size_t bytes() const { return bytes_; }
   [[nodiscard]] uint64_t wire_bytes() const { return wire_bytes_; }
+
+  // So many of the last requests are known to have no write that depends on a read.
+  size_t separable_tail = 0;
 
  private:
   void count(const SavedRequest& request) {

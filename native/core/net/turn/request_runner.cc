@@ -500,17 +500,17 @@ bool RequestRunner::run_saved(Connection& c) {
 
 // How many saved requests must run without a gap: if the first is a read, those up to the last write that
 // depends on a read.
-size_t RequestRunner::count_inseparable(const Connection& c) const {
-  // Each resumed read pays for this search.
-  constexpr size_t kMaxLookahead = 64;
+size_t RequestRunner::count_inseparable(Connection& c) const {
+  if (c.saved.size() <= c.saved.separable_tail) return 1;
   RequestKeys used;
   size_t seen = 0, count = 1;
-  for (auto saved = c.saved.begin(); saved != c.saved.end() && seen < kMaxLookahead; ++saved) {
-    Pending p{.request = saved->view()};
+  for (const SavedRequest& saved : c.saved) {
+    Pending p{.request = saved.view()};
     if (p.request.argc > 0) p.look_up(parts_.core.table, nullptr);
-    if (++seen == 1 && (p.command == nullptr || (p.command->flags & kCmdReadonly) == 0)) break;
+    if (++seen == 1 && (p.command == nullptr || (p.command->flags & kCmdReadonly) == 0)) return 1;
     if (p.command != nullptr && used.follow(*p.command, p.args())) count = seen;
   }
+  c.saved.separable_tail = seen - count;
   return count;
 }
 

@@ -92,7 +92,7 @@ class RequestRunner {
   [[gnu::always_inline]] inline void execute(Connection& c, Pending& p, DispatchBatch* decisions);
   void run_resumed(Connection& c);
   bool run_saved(Connection& c);
-  [[nodiscard]] size_t count_inseparable(const Connection& c) const;
+  [[nodiscard]] size_t count_inseparable(Connection& c) const;
   [[nodiscard]] bool others_fill_held_replies(const Connection& c) const;
   bool reject_if_half_closed(Connection& c, Pending& p);
   template <bool kPlain = false>
