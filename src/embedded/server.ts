@@ -236,7 +236,10 @@ export class EmbeddedServer extends EventEmitter<{
    */
   async multi<Replies extends unknown[] = CommandReply[]>(commands: readonly Command[]): Promise<Replies> {
     const requests = encodeTransaction(commands);
-    return (await this.#client('call').transact(requests)) as Replies;
+    const client = this.#client('call');
+    const replies = await client.transact(requests);
+    client.database.noteTransaction(commands, replies);
+    return replies as Replies;
   }
 
   /** Not public: see StoreHost. */
@@ -250,7 +253,8 @@ export class EmbeddedServer extends EventEmitter<{
       toWords(args, 'call');
       const notable = checkCommand(name, args[0], 'call');
       const client = this.#client(owner);
-      client.send(encodeCommand(name, args), asBuffers, resolve, reject);
+      const onReply = notable === '' ? resolve : client.database.noting(notable, args[0], resolve);
+      client.send(encodeCommand(name, args), asBuffers, onReply, reject);
       if (notable !== '') client.noteCommand(notable, args.length);
     });
   }
@@ -260,15 +264,18 @@ export class EmbeddedServer extends EventEmitter<{
     if (run === undefined) throw closedError();
     const client = run.clients[owner];
     if (client?.isUsable()) return client;
-    run.clients[owner] = new LocalClient({
-      started: run.instance.endpoint === undefined ? run.started : undefined,
-      // A server has only one pipe.
-      connect: (onNews) =>
-        owner === 'call'
-          ? run.instance.connect(onNews)
-          : new SocketChannel(run.instance.connectSocket(), onNews),
-      onBusy: (isBusy) => this.#countOperations(isBusy ? 1 : -1),
-    });
+    run.clients[owner] = new LocalClient(
+      {
+        started: run.instance.endpoint === undefined ? run.started : undefined,
+        // A server has only one pipe.
+        connect: (onNews) =>
+          owner === 'call'
+            ? run.instance.connect(onNews)
+            : new SocketChannel(run.instance.connectSocket(), onNews),
+        onBusy: (isBusy) => this.#countOperations(isBusy ? 1 : -1),
+      },
+      client?.database,
+    );
     return run.clients[owner];
   }
 

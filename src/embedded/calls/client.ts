@@ -6,6 +6,7 @@ import type { Word } from '../../native/direct.js';
 import { connectionReset } from '../errors.js';
 import type { Channel } from './channels.js';
 import { encodeCommand, type Request } from './requests.js';
+import { SelectedDatabase } from './selected-database.js';
 
 const DRAIN_POLL_MS = 5;
 const DRAIN_IDLE_POLLS = 50;
@@ -50,8 +51,14 @@ export class LocalClient {
   #held: (() => void)[] | undefined;
   #onIdle: (() => void)[] = [];
 
-  /** @throws ServerError if the server has ended. */
-  constructor(host: ClientHost) {
+  /**
+   * `database` is that of the client which this one replaces.
+   * @throws ServerError if the server has ended.
+   */
+  constructor(
+    host: ClientHost,
+    readonly database = new SelectedDatabase(),
+  ) {
     this.#host = host;
     const connect = (): void => {
       if (this.#closed) return;
@@ -60,6 +67,7 @@ export class LocalClient {
     };
     if (host.started === undefined) connect();
     else host.started.then(connect).catch((error: Error) => this.#end(error));
+    if (database.index !== null) this.send(encodeCommand('SELECT', [database.index]), false, ignore, ignore);
   }
 
   /** If false, every pending request has been settled, and the client must not be used again. */
@@ -184,8 +192,9 @@ export class LocalClient {
     }
   }
 
-  /** Rejects the pending requests. */
+  /** Rejects the pending requests, and forgets the database. */
   close(): void {
+    this.database.index = null;
     this.#end(connectionReset());
   }
 

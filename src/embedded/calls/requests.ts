@@ -26,9 +26,9 @@ const REFUSED: Record<Method, Readonly<Record<string, string>>> = {
   ]),
 };
 
-/** The first words of UNPAIRED and REFUSED, and AUTH. */
+/** The first words of UNPAIRED and REFUSED, AUTH and SELECT. */
 const NOTABLE =
-  /^(?:[ps]?(?:un)?subscribe|monitor|p?sync|replconf|hello|client|script|multi|exec|discard|watch|reset|quit|shutdown|auth)(?= |$)/i;
+  /^(?:[ps]?(?:un)?subscribe|monitor|p?sync|replconf|hello|client|script|multi|exec|discard|watch|reset|quit|shutdown|auth|select)(?= |$)/i;
 const MAX_ORDINARY_NAMES = 2000;
 const MAX_NAME_LENGTH = 32;
 /** A cache of names that NOTABLE does not match. */

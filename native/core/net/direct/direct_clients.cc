@@ -55,12 +55,14 @@ void DirectClients::close() {
   for (const std::optional<ConnectionHandle>& handle : {piped_, synchronous_}) {
     if (Connection* const c = handle ? handle->get() : nullptr) reactor_.connections_.close(*c);
   }
+  synchronous_db_ = 0;
 }
 
 Connection& DirectClients::synchronous() {
   if (Connection* const c = synchronous_ ? synchronous_->get() : nullptr) return *c;
   Connection& c = reactor_.connections_.connect_in_process(nullptr);
   c.flags.no_blocking = true;
+  if (synchronous_db_ != 0) c.db = c.chosen_db = synchronous_db_;
   synchronous_ = c.handle;
   return c;
 }
@@ -130,6 +132,7 @@ void DirectClients::end_request() {
     engine_.core.counters.net_output += bytes;
     c->out.consume(bytes);
     c->flush_queued = false;
+    synchronous_db_ = c->chosen_db;
     if (c->flags.close_after_reply) reactor_.connections_.close(*c);
   }
   if (engine_.core.mono_us >= upkeep_due_us_ && !reactor_.turn_.halted) [[unlikely]]

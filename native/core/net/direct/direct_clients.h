@@ -42,7 +42,7 @@ class DirectClients {
   bool take_news() { return pipe_ != nullptr && std::exchange(pipe_->has_news, false); }
   // Precedes every turn.
   void before_turn();
-  // Closes both clients. No turn may be running.
+  // Closes both clients, and forgets the database. No turn may be running.
   void close();
 
   // Runs a request of the synchronous client and commits it. No turn may be running.
@@ -65,6 +65,7 @@ class DirectClients {
   Engine& engine_;
   std::shared_ptr<Pipe> pipe_;
   std::optional<ConnectionHandle> piped_, synchronous_;
+  int synchronous_db_ = 0;         // for the client that replaces a killed one
   Connection* running_ = nullptr;  // from run_request() to end_request(); it may be closing
   bool has_new_requests_ = false;  // in the pipe, since the last turn
   // A piped request has had to wait, so those behind it must not run before the next turn.
