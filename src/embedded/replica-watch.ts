@@ -26,6 +26,7 @@ export class ReplicaWatch {
     const { config } = this.#server;
     // Clusters and groups have their own rules for stale reads and promotion.
     if (!config.bool('cluster-enabled') && config.str('failover-group') === '') {
+      this.#server.replication.replicaSide.needsAllKeys = true;
       // Without a copy, a read would deny a key that the primary has.
       this.#setDefault('replica-serve-stale-data', state === 'syncing' ? 'no' : 'yes');
       if (this.#isTransient && state !== undefined) this.#setDefault('replica-priority', '0');

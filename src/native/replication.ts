@@ -49,6 +49,8 @@ export interface ReplicaInfo {
   rdbChannel: boolean;
   /** It reads the replication log but keeps no copy that could be promoted (REPLCONF observer). */
   observer: boolean;
+  /** It has `replica-priority 0`. */
+  optsOut: boolean;
   withoutData: boolean;
   withoutFunctions: boolean;
   oldProtocol: boolean;

@@ -14,6 +14,8 @@ export interface FailoverReplica extends Address {
   ackOffset: number;
   /** It was sent a write that it may have refused. */
   missedWrites?: boolean;
+  /** It is promoted only by name. */
+  optsOut?: boolean;
 }
 
 export interface FailoverState {
@@ -81,6 +83,8 @@ export function failoverStep(state: FailoverState, event: FailoverEvent): Failov
   }
 }
 
+const isWilling = ({ optsOut }: FailoverReplica): boolean => !optsOut;
+
 function request(state: FailoverState, event: FailoverEvent & { type: 'request' }): FailoverStep {
   const { target, timeout, force, replicas, now } = event;
   const refuse = (text: string): FailoverStep => ({ state, effects: [error(text)] });
@@ -95,7 +99,9 @@ function request(state: FailoverState, event: FailoverEvent & { type: 'request' 
     if (replica === undefined) return refuse('FAILOVER target HOST and PORT is not a replica.');
     if (!replica.online) return refuse('FAILOVER target replica is not online.');
   }
-  const candidates = target === null ? replicas : [find(replicas, target)!];
+  const candidates = target === null ? replicas.filter(isWilling) : [find(replicas, target)!];
+  if (candidates.length === 0)
+    return refuse('FAILOVER requires a replica with a replica-priority above 0, or a target.');
   if (!force && candidates.every((r) => r.missedWrites)) {
     return refuse('FAILOVER would lose writes that the replica may have refused. See replica-features.');
   }
@@ -115,7 +121,10 @@ function tick(state: FailoverState, event: FailoverEvent & { type: 'tick' }): Fa
   }
   const caughtUp = (r: FailoverReplica | undefined) =>
     r !== undefined && r.ackOffset === event.offset && (state.force || !r.missedWrites);
-  const replica = state.target === null ? event.replicas.find(caughtUp) : find(event.replicas, state.target);
+  const replica =
+    state.target === null
+      ? event.replicas.filter(isWilling).find(caughtUp)
+      : find(event.replicas, state.target);
   if (replica === undefined || !caughtUp(replica)) return { state, effects: [] };
   const target = { host: replica.host, port: replica.port };
   return follow(state, target, `Failover target ${target.host}:${target.port} is synced, failing over.`);

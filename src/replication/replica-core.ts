@@ -247,7 +247,8 @@ class Step extends FullSyncStep {
         this.#onPingReply(text);
         break;
       case 'primary-id-length':
-        if (text === '$40') this.readLine();
+        if (this.env.primaryNode === null) this.#requireStandalone(text);
+        else if (text === '$40') this.readLine();
         else this.#primaryIdRefused(text);
         break;
       case 'primary-id':
@@ -281,6 +282,12 @@ class Step extends FullSyncStep {
       this.log(`(Non critical) Primary does not understand REPLCONF ${OPTION_NAMES[pending]}: ${text}`);
     }
     if (this.state.pendingReplies.length > 0) this.readLine();
+    else this.#sendPsync();
+  }
+
+  #requireStandalone(replyToMyId: string): void {
+    if (replyToMyId === '$40')
+      this.#rejectPrimary("it is a cluster's node, and lacks the keys of the other shards");
     else this.#sendPsync();
   }
 
@@ -330,6 +337,9 @@ class Step extends FullSyncStep {
     if (this.env.primaryNode !== null) {
       pendingReplies.push('primary-id-length', 'primary-id');
       bytes += command(this.env.primaryNode.idCommand ?? 'CLUSTER', 'MYID');
+    } else if (this.env.needsAllKeys) {
+      pendingReplies.push('primary-id-length');
+      bytes += command('CLUSTER', 'MYID');
     }
     if (password !== null) {
       pendingReplies.unshift('auth');

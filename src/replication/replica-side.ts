@@ -87,6 +87,7 @@ export class ReplicaSide implements ReplicaEnvironment {
   #snapshot = NO_POSITION;
   /** The number of full syncs that have been loaded. */
   fullSyncs = 0;
+  needsAllKeys = false;
 
   constructor(deps: ReplicaDependencies) {
     this.#deps = deps;

@@ -90,6 +90,8 @@ export interface ReplicaEnvironment {
   readonly nodeId: string | null;
   /** Null outside a cluster. */
   readonly primaryNode: PrimaryNode | null;
+  /** An application reads it as a copy of all data, so a cluster's node is refused as its primary. */
+  readonly needsAllKeys?: boolean;
   /** dual-channel-replication-enabled */
   readonly dualChannel: boolean;
   /** A diskless load over TLS needs no RDB checksum. */

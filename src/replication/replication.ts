@@ -242,6 +242,7 @@ export class Replication {
         online: replica.stage === 'online',
         ackOffset: replica.receivedOffset,
         missedWrites: replica.missedWrites,
+        optsOut: replica.optsOut,
       }));
   }
 

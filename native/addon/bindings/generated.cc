@@ -1218,6 +1218,7 @@ Napi::Value to_js(Napi::Env env, const ReplicaInfo& value) {
     "_rdb_only,"
     "_rdb_channel,"
     "_observer,"
+    "_opts_out,"
     "_without_data,"
     "_without_functions,"
     "_old_protocol,"
@@ -1248,6 +1249,7 @@ Napi::Value to_js(Napi::Env env, const ReplicaInfo& value) {
     "'rdbOnly': _rdb_only,"
     "'rdbChannel': _rdb_channel,"
     "'observer': _observer,"
+    "'optsOut': _opts_out,"
     "'withoutData': _without_data,"
     "'withoutFunctions': _without_functions,"
     "'oldProtocol': _old_protocol,"
@@ -1278,6 +1280,7 @@ Napi::Value to_js(Napi::Env env, const ReplicaInfo& value) {
     field_to_js(env, value.rdb_only),
     field_to_js(env, value.rdb_channel),
     field_to_js(env, value.observer),
+    field_to_js(env, value.opts_out),
     field_to_js(env, value.without_data),
     field_to_js(env, value.without_functions),
     field_to_js(env, value.old_protocol),
@@ -1948,6 +1951,7 @@ constexpr Method<BindingContext> kParametersBinding[] = {
   {"replica-read-only", invoke_method<&ParametersBinding::replica_read_only>},
   {"replica-serve-stale-data", invoke_method<&ParametersBinding::replica_serve_stale_data>},
   {"replica-ignore-maxmemory", invoke_method<&ParametersBinding::replica_ignore_maxmemory>},
+  {"replica-priority", invoke_method<&ParametersBinding::replica_priority>},
   {"cluster-allow-pubsubshard-when-down", invoke_method<&ParametersBinding::cluster_allow_pubsubshard_when_down>},
   {"maxmemory-samples", invoke_method<&ParametersBinding::maxmemory_samples>},
   {"maxmemory-eviction-tenacity", invoke_method<&ParametersBinding::maxmemory_eviction_tenacity>},

@@ -493,6 +493,7 @@ struct ParametersBinding : BindingContext {
   void replica_read_only(bool value) { assign(core.keyspace.replica_read_only, value); }
   void replica_serve_stale_data(bool value) { assign(core.settings.replica_serve_stale_data, value); }
   void replica_ignore_maxmemory(bool value) { assign(core.settings.replica_ignore_maxmemory, value); }
+  void replica_priority(int64_t value) { assign(core.settings.replica_priority, value); }
   void cluster_allow_pubsubshard_when_down(bool value) { assign(core.settings.cluster_allow_pubsubshard_when_down, value); }
   void maxmemory_samples(int64_t value) { assign(core.settings.maxmemory_samples, value); }
   void maxmemory_eviction_tenacity(int64_t value) { assign(core.settings.maxmemory_eviction_tenacity, value); }
@@ -721,6 +722,7 @@ struct ReplicaInfo {
   bool rdb_only;
   bool rdb_channel;
   bool observer;
+  bool opts_out;
   bool without_data;
   bool without_functions;
   bool old_protocol;

@@ -41,6 +41,7 @@ ReplicaInfo describe_replica(const Replication& replication, const Client& c) {
           .rdb_only = link.rdb_only,
           .rdb_channel = link.rdb_channel,
           .observer = link.observer,
+          .opts_out = link.opts_out,
           .without_data = link.without_data,
           .without_functions = link.without_functions,
           .old_protocol = link.old_protocol,

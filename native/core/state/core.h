@@ -125,6 +125,7 @@ struct Settings {
   int64_t json_max_depth = 128;
   int64_t json_max_document_bytes = 0;  // 0: only the fixed limit
   bool cluster_allow_reads_when_down = false, cluster_allow_pubsubshard_when_down = true;
+  int64_t replica_priority = 100;
   bool replica_serve_stale_data = true;
   bool replica_ignore_disk_write_errors = false;
   // propagation-error-behavior: exit when a command from the primary or the AOF fails.

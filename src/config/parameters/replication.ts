@@ -140,8 +140,10 @@ export const replication = [
     alias: 'slave-lazy-flush',
   }),
   int('replica-priority', 0, INT_MAX, 100, {
-    description: 'Rank for promotion in a group or by Sentinel, lowest first; 0 for never.',
+    description:
+      'Rank for promotion in a group or by Sentinel, lowest first. With 0, only `FAILOVER TO` promotes it.',
     alias: 'slave-priority',
+    variable: 'core.settings.replica_priority',
   }),
   bool('replica-announced', true, { description: 'Let Sentinel list this replica.' }),
   text('replica-announce-ip', null, {

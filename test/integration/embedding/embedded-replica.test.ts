@@ -1,6 +1,9 @@
 /** A replica inside an application. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { createGroup, createServer, type ReplicaState } from 'kvasir';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { startMember } from '../../support/cluster.js';
 import { startEmbedded, startReplicaOf, temporaryDir } from '../../support/embedded.js';
 import { freePort } from '../../support/kvasir-process.js';
 
@@ -72,4 +75,29 @@ test("it follows a group's primary through failover-port", async () => {
   await replica.call('CLIENT', 'PAUSE', 600_000, 'WRITE');
   expect(await group.call('SET', 'k', 'last')).toBe('OK');
   expect(replica.callSync('GET', 'k')).toBe('after');
+});
+
+test('a plain FAILOVER passes over it', async () => {
+  const primary = await startEmbedded({ 'repl-diskless-sync-delay': 0 });
+  await (await startReplicaOf(primary)).synced();
+  await primary.call('SET', 'k', 'v');
+  await primary.call('WAIT', 1, 0);
+  await expect(primary.call('FAILOVER')).rejects.toThrow('replica-priority above 0');
+  const standby = await startReplicaOf(primary, { 'replica-priority': 1 });
+  await standby.synced();
+  await primary.call('FAILOVER');
+  await expect.poll(() => standby.replicaState).toBeUndefined();
+});
+
+test("it refuses a cluster's node as its primary", async () => {
+  const node = await startMember();
+  onTestFinished(() => node.server.kill());
+  const logfile = join(temporaryDir(), 'log');
+  const replica = await startEmbedded({
+    replicaof: ['127.0.0.1', node.server.port],
+    logfile,
+    loglevel: 'warning',
+  });
+  await expect.poll(() => readFileSync(logfile, 'utf8')).toContain('lacks the keys of the other shards');
+  await expect(replica.call('GET', 'k')).rejects.toMatchObject({ code: 'MASTERDOWN' });
 });

@@ -118,8 +118,8 @@ void warn_of_missed_writes(Core& core, const Client& replica, ReplicaFeatures mi
       (missed & ~kDeclarableFeatures) == 0 ? " If it has that feature, declare it in replica-features." : "");
 }
 
-// REPLCONF ACK offset [FACK offset] has no reply. During a full sync the control plane is notified, because
-// the ACK can move the replica to its next stage.
+// REPLCONF ACK offset [FACK offset] ... [PRIORITY 0] has no reply. During a full sync the control plane is
+// notified, because the ACK can move the replica to its next stage.
 void note_ack(const Call& call, int at) {
   Client& c = call.client;
   int64_t offset = 0, synced = -1;
@@ -161,6 +161,7 @@ bool note_option(const Call& call, ReplicaLink& link, int at) {
   } else if (equals_nocase(name, "capa")) {
     note_capability(call, link, value);
   } else if (equals_nocase(name, "ack")) {
+    link.opts_out = equals_nocase(call.arg(call.argc() - 2), "priority");
     note_ack(call, at);
     return false;
   } else if (equals_nocase(name, "getack")) {

@@ -113,7 +113,8 @@ void PrimaryStream::acknowledge() {
   const std::optional<AofWriter::Position> durable = parts_.aof.durable();
   const CommitOffsets& commits = core_.commits;
   const bool awaits = commits.enabled && commits.awaited > commits.committed();
-  out.begin(3 + (durable ? 2 : 0) + (commits.enabled ? 2 : 0) + (awaits ? 2 : 0));
+  const bool opts_out = core_.settings.replica_priority == 0;
+  out.begin(3 + (durable ? 2 : 0) + (commits.enabled ? 2 : 0) + (awaits ? 2 : 0) + (opts_out ? 2 : 0));
   out.arg(Slice("REPLCONF"));
   out.arg(Slice("ACK"));
   out.arg(core_.replication.confirmable(parts_.committer.acknowledgeable()));
@@ -128,6 +129,10 @@ void PrimaryStream::acknowledge() {
   if (awaits) {
     out.arg(Slice("AWAIT"));
     out.arg(commits.awaited);
+  }
+  if (opts_out) {
+    out.arg(Slice("PRIORITY"));
+    out.arg(core_.settings.replica_priority);
   }
   primary->reply.muted = false;
   primary->reply.raw(text);

@@ -34,6 +34,7 @@ struct ReplicaLink {
   bool rdb_only = false;          // wants no replication log
   bool rdb_channel = false;       // the RDB channel of a dual-channel sync
   bool observer = false;          // reads the log but keeps no copy, so it never counts as a replica
+  bool opts_out = false;          // of promotion: its last ACK had PRIORITY 0
   bool without_data = false, without_functions = false;  // rdb-filter-only
   bool old_protocol = false;                             // sent SYNC, and sends no ACKs
   uint32_t version = 0;                                  // 0xMMmmpp; 0: not known
