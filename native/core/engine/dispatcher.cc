@@ -19,6 +19,7 @@
 #include "engine/scripting/scripts.h"
 #include "engine/stats/command_stats.h"
 #include "engine/stats/command_stats_inl.h"
+#include "engine/stats/loggable_error.h"
 #include "engine/tier/tier.h"
 #include "engine/waits.h"
 #include "state/core.h"
@@ -243,6 +244,7 @@ Executed Dispatcher::execute_replicated(Client& c, Pending& p) {
     if (result.how != Executed::kPostponed) parts_.primary_stream.applied(c, p, db_before, result.changed);
   } else if (!error.empty()) {
     const char* name = c.last_command == nullptr ? "<unknown>" : c.last_command->fullname.c_str();
+    error = loggable_error(error, core_.settings.hide_user_data_from_log);
     core_.log(
         LogLevel::kWarning,
         "== CRITICAL == This slot-import-target is sending an error to its slot-import-source: '%s' after "

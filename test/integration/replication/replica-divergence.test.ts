@@ -17,7 +17,7 @@ async function pair(...replicaOptions: string[]) {
   await linked(replica);
   await primary.send('SET', 'k', 'in 0');
   expect(await primary.send('WAIT', 1, 0)).toBe(1);
-  return { primary, replica };
+  return { primary, replica, replicaServer: servers[1] };
 }
 
 const WRITE_IN_5 = [
@@ -58,6 +58,35 @@ test('a replica confirms no offset after a write that failed', async () => {
   ]);
   await expect.poll(() => replica.send('GET', 'k')).toBe('later');
   expect(await primary.send('WAIT', 1, 1500)).toBe(0);
+});
+
+test.each([
+  ['yes', false],
+  ['no', true],
+])('the log of a failed write, with hide-user-data-from-log %s', async (hide, showsData) => {
+  const { primary, replica, replicaServer } = await pair(
+    ...['--hide-user-data-from-log', hide, '--replica-read-only', 'no', '--rename-command', 'HSET', ''],
+  );
+  await primary.send('XGROUP', 'CREATE', 'secret-key', 'g', '$', 'MKSTREAM');
+  await primary.send('WAIT', 1, 0);
+  await replica.send('XGROUP', 'DESTROY', 'secret-key', 'g');
+  await primary.send('XGROUP', 'SETID', 'secret-key', 'g', 0);
+  await primary.send('HSET', 'h', 'f', 'secret-value');
+  await expect.poll(() => replicaServer.log).toMatch(/CRITICAL.*NOGROUP.*CRITICAL.*unknown command 'HSET'/s);
+  for (const secret of ['secret-key', 'secret-value'])
+    expect(replicaServer.log.includes(secret)).toBe(showsData);
+});
+
+test('a replica reports the duration of its last full sync', async () => {
+  const { primary, replica } = await pair();
+  expect(await infoField(replica, 'last_successful_sync_duration_ms')).toMatch(/^\d+$/);
+  const [, port] = (await primary.send('CONFIG', 'GET', 'port')) as string[];
+  const [, , info] = await replica.pipeline([
+    ['REPLICAOF', 'NO', 'ONE'],
+    ['REPLICAOF', '127.0.0.1', port!],
+    ['INFO'],
+  ]);
+  expect(info).toContain('last_successful_sync_duration_ms:-1\r\n');
 });
 
 test('a replica confirms no offset after a script of its primary that failed', async () => {

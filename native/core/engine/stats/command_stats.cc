@@ -5,6 +5,7 @@
 
 #include "engine/stats/commandlog.h"
 #include "engine/stats/load_samples.h"
+#include "engine/stats/loggable_error.h"
 #include "persist/aof/aof_object.h"
 #include "replog/replication_log.h"
 #include "state/core.h"
@@ -63,10 +64,10 @@ void CommandStats::report_unexpected_error(Client& c, Slice error) {
   const char* from = primary ? "replica" : replica ? "primary" : "server";
   const char* to = primary ? "primary" : replica ? "replica" : "AOF-loading-client";
   const Slice name = c.last_command == nullptr ? Slice("<unknown>") : Slice(c.last_command->fullname);
-  core_.log(
-      LogLevel::kWarning,
-      "== CRITICAL == This %s is sending an error to its %s: '%.*s' after processing the command '%.*s'",
-      from, to, static_cast<int>(error.size), error.data, static_cast<int>(name.size), name.data);
+  const std::string shown = loggable_error(error.view(), core_.settings.hide_user_data_from_log);
+  core_.log(LogLevel::kWarning,
+            "== CRITICAL == This %s is sending an error to its %s: '%s' after processing the command '%.*s'",
+            from, to, shown.c_str(), static_cast<int>(name.size), name.data);
   core_.counters.unexpected_errors++;
   if (primary) core_.replication.failed_commands++;
   const bool panic =
