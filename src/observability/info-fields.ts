@@ -301,6 +301,8 @@ current_save_keys_total:${stats.current_save_keys_total}\r
   fields += `rdb_changes_since_last_save:${stats.dirty}\r\n`;
   fields += cached`\
 rdb_bgsave_in_progress:${saves.running ? 1 : 0}\r
+rdb_current_bgsave_type:${saves.running ? 'forkless' : 'none'}\r
+rdb_last_bgsave_type:${saves.lastSeconds >= 0 ? 'forkless' : 'none'}\r
 rdb_last_save_time:${saves.lastSave}\r
 rdb_last_bgsave_status:${saves.lastOk ? 'ok' : 'err'}\r
 rdb_last_bgsave_time_sec:${saves.lastSeconds}\r

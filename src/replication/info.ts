@@ -101,6 +101,7 @@ function replicaFields(
     ['master_port', primary?.port ?? 0],
     ['master_link_status', phase === 'connected' ? 'up' : 'down'],
     ['master_last_io_seconds_ago', present === undefined ? -1 : present.idle],
+    ['last_successful_sync_duration_ms', status.state.syncDuration],
     ['master_sync_in_progress', phase === 'transfer' ? 1 : 0],
     ['slave_read_repl_offset', offset + (present?.ahead ?? 0)],
     ['slave_repl_offset', offset],

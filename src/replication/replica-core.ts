@@ -42,6 +42,8 @@ export const NOT_A_REPLICA: ReplicaState = {
   start: null,
   lastInputAt: 0,
   downSince: 0,
+  syncBeganAt: 0,
+  syncDuration: -1,
   tickedAt: -Infinity,
   retriedAt: -Infinity,
   backoff: 0,
@@ -184,6 +186,7 @@ class Step extends FullSyncStep {
     this.state.primary = null;
     this.state.phase = 'none';
     this.state.downSince = 0;
+    this.state.syncDuration = -1;
     this.emit({ type: 'branch-history' });
     this.emit({ type: 'drop-replicas' });
     this.emit({ type: 'role', primary: null });

@@ -23,6 +23,7 @@ export class FullSyncStep extends LinkStep {
 
   protected expectRdb(start: Position | null): void {
     this.state.start = start;
+    this.state.syncBeganAt = this.now;
     this.state.phase = 'transfer';
     this.state.stage = 'header';
     this.state.mode = this.env.mode;
@@ -155,6 +156,7 @@ export class FullSyncStep extends LinkStep {
 
   protected finishSync(): void {
     const { mode, start } = this.state;
+    this.state.syncDuration = Math.round(this.now - this.state.syncBeganAt);
     this.emit({ type: 'adopt', position: start });
     this.goOnline('file');
     // Also after SYNC, because a diskless primary holds the log back until the first ACK.
@@ -195,6 +197,7 @@ export class FullSyncStep extends LinkStep {
   protected openRdbChannel(): void {
     this.log('Dual channel replication: PSYNC is not possible, initialize RDB channel.');
     this.state.data = NEW_RDB_CHANNEL;
+    this.state.syncBeganAt = this.now;
     this.state.stage = 'header';
     this.emit({ type: 'connect', channel: 'data', primary: this.state.primary! });
   }

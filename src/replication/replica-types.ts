@@ -44,6 +44,10 @@ export interface ReplicaState {
   readonly lastInputAt: number;
   /** When the link went down; 0: it is up, or never was. */
   readonly downSince: number;
+  /** When the running or last full sync began. */
+  readonly syncBeganAt: number;
+  /** The duration in ms of the last full sync that succeeded; -1: none since this server was a primary. */
+  readonly syncDuration: number;
   /** When the once-a-second work last ran. */
   readonly tickedAt: number;
   /** When the last automatic connection attempt began. */

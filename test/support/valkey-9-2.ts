@@ -51,7 +51,7 @@ export const NEW_PARAMETERS: readonly string[] = [
 ];
 
 const NEW_INFO_LINE =
-  /^(# Hotkeys\r\n(.+\r\n)*(\r\n)?|((connected|rejected)_priority_|tls_server_alt_cert_).*\r\n)/gm;
+  /^(# Hotkeys\r\n(.+\r\n)*(\r\n)?|((connected|rejected)_priority_|tls_server_alt_cert_|rdb_\w+_bgsave_type|last_successful_sync_|eventloop_priority_|forkless_).*\r\n)/gm;
 
 /** Fields that only Kvasir has. */
 const OWN_INFO_LINE =

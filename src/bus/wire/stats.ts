@@ -11,6 +11,8 @@ export class BusStats {
   moduleBytesSent = 0;
   moduleBytesReceived = 0;
   linksOverLimit = 0;
+  linksAccepted = 0;
+  linksConnected = 0;
   publishBytesDropped = 0;
 
   countSent(type: number, bytes: number, messages = 1): void {

@@ -69,11 +69,13 @@ export class ControllerLinks implements BusLinks<Link> {
   }
 
   accepted(peerIp: string, localIp: string, handle: unknown): Link {
+    this.host.stats.linksAccepted++;
     const link = newLink({ node: null, inbound: true, createdAt: this.host.world.now(), peerIp });
     return Object.assign(link, { localIp, handle });
   }
 
   linkUp(link: Link): void {
+    this.host.stats.linksConnected++;
     link.up = true;
   }
 

@@ -139,6 +139,8 @@ export class Views {
       `\r\ncluster_stats_module_bytes_sent:${stats.moduleBytesSent}` +
       `\r\ncluster_stats_module_bytes_received:${stats.moduleBytesReceived}` +
       `\r\ntotal_cluster_links_buffer_limit_exceeded:${stats.linksOverLimit}` +
+      `\r\ntotal_cluster_links_established_inbound:${stats.linksAccepted}` +
+      `\r\ntotal_cluster_links_established_outbound:${stats.linksConnected}` +
       (stats.publishBytesDropped > 0
         ? `\r\ncluster_stats_pubsub_bytes_dropped:${stats.publishBytesDropped}`
         : '') +

@@ -110,7 +110,11 @@ describe('BGSAVE', () => {
     expect(refused).toEqual(Array(2).fill(new RespError('ERR Background save already in progress')));
     await until(client, 'rdb_bgsave_in_progress', '0');
     await stop();
-    expect((await info(client)).get('rdb_last_bgsave_status')).toBe('ok');
+    expect(Object.fromEntries(await info(client))).toMatchObject({
+      rdb_last_bgsave_status: 'ok',
+      rdb_current_bgsave_type: 'none',
+      rdb_last_bgsave_type: 'forkless',
+    });
     await expect.poll(() => server.log).toContain('Background saving terminated with success');
     expect(await client.send('DEBUG', 'DIGEST')).not.toBe(digest);
     await server.restart();
@@ -123,6 +127,7 @@ describe('BGSAVE', () => {
     await fill(client, 20);
     await client.send('BGSAVE');
     expect((await info(client)).get('current_save_keys_total')).toBe('400');
+    expect((await info(client)).get('rdb_current_bgsave_type')).toBe('forkless');
     // This counts the keys that the snapshot has passed to the writer thread, which may lag far behind.
     await expect.poll(async () => (await info(client)).get('current_save_keys_processed')).toBe('400');
     expect((await info(client)).get('current_fork_perc')).toBe('100.00');

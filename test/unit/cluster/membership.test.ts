@@ -268,6 +268,15 @@ describe('links', () => {
     ).toBe(true);
   });
 
+  test('established links are counted', () => {
+    const { bus } = Harness.up('a', HALVES);
+    const counts = () => /inbound:(\d+)\r\n.*outbound:(\d+)/.exec(bus.views.info())!.slice(1).map(Number);
+    const [inbound, outbound] = counts();
+    expect(outbound).toBeGreaterThan(0);
+    bus.accepted('10.0.0.9', '10.0.0.1', null);
+    expect(counts()).toEqual([inbound! + 1, outbound]);
+  });
+
   test('input on a closed link is ignored', () => {
     const harness = Harness.up('a', HALVES);
     const { out } = harness.links.get('b')!;

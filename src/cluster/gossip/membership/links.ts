@@ -35,6 +35,7 @@ export class Links {
   // ------------------------------------------------------------------ connections
 
   accepted(peerIp: string, localIp: string, handle: unknown): Link {
+    this.sender.stats.linksAccepted++;
     return this.#link(null, 'inbound', peerIp, localIp, handle);
   }
 
@@ -77,6 +78,7 @@ export class Links {
     const { node } = link;
     if (link.closed || node === null) return;
     link.up = true;
+    this.sender.stats.linksConnected++;
     const meets = node.is(Flag.meet) && node.is(Flag.handshake);
     this.sender.ping(link, meets ? MessageType.meet : MessageType.ping);
     this.context.log('debug', `Connecting with Node ${node.id} at ${node.ip}:${node.busPort}`);
