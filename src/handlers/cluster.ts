@@ -15,7 +15,7 @@ import { SLOTS } from '../base/slots.js';
 import type { Cluster } from '../cluster/cluster.js';
 import type { Refusal } from '../cluster/gossip/commands.js';
 import { RECOVERING } from '../cluster/gossip/failover/recovery.js';
-import { type Answer, SYNTAX } from '../cluster/migration/migrations.js';
+import { type Answer, SYNTAX, wrongClientError } from '../cluster/migration/migrations.js';
 import { rangesText } from '../cluster/migration/ranges.js';
 import { Pending } from '../cluster/pending.js';
 import type { Outcome, TopologyCommands } from '../cluster/topology.js';
@@ -343,7 +343,7 @@ const syncSlots = handler((cluster, call, args) => {
   // The command comes from a file that is being loaded, or from this node's primary.
   const tracking = fromPrimary || cluster.restoring;
   if (word === 'establish') return migrationAnswer(migrations.establish(args, tracking ? 0 : id));
-  if (word === 'finish') return migrationAnswer(migrations.finish(args));
+  if (word === 'finish') return migrationAnswer(tracking ? migrations.finish(args) : wrongClientError(word));
   if (fromPrimary && word === 'capa') migrations.primaryCapability(args.slice(3));
   if (fromPrimary || topology.view.myself.isReplica) return OK;
   const refusal = migrations.message(word, id, args.slice(3));

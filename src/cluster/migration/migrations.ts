@@ -523,6 +523,6 @@ export class Migrations {
   }
 }
 
-function wrongClientError(word: string): string {
+export function wrongClientError(word: string): string {
   return `CLUSTER SYNCSLOTS ${word.toUpperCase()} should only be used by slot migration clients`;
 }

@@ -524,6 +524,15 @@ describe('atomic slot migration', { timeout: 60_000 }, () => {
     }
   });
 
+  test('RESET on the link of an import fails the import', async () => {
+    const [one, two] = (await cluster()) as [Member, Member];
+    const link = await one.server.connect();
+    const job = ['SOURCE', two.id, 'NAME', 'a'.repeat(40), 'SLOTSRANGE', SLOT, SLOT];
+    expect(await link.send('CLUSTER', 'SYNCSLOTS', 'ESTABLISH', ...job)).toBe('OK');
+    await expect(link.send('RESET')).rejects.toThrow();
+    expect(`${await one.client.send('CLUSTER', 'GETSLOTMIGRATIONS')}`).toContain('can only reset normal');
+  });
+
   test('invalid migrations are refused', async () => {
     const [one, two] = (await cluster()) as [Member, Member];
     const order = (...args: (string | number)[]) => two.client.send('CLUSTER', 'MIGRATESLOTS', ...args);
@@ -547,6 +556,9 @@ describe('atomic slot migration', { timeout: 60_000 }, () => {
     expect(await two.client.send('CLUSTER', 'SYNCSLOTS', 'PAUSED')).toEqual(
       refused('CLUSTER SYNCSLOTS PAUSED should only be used by slot migration clients'),
     );
+    expect(
+      await two.client.send('CLUSTER', 'SYNCSLOTS', 'FINISH', 'STATE', 'success', 'NAME', one.id),
+    ).toEqual(refused('CLUSTER SYNCSLOTS FINISH should only be used by slot migration clients'));
     // As valkey-cli --cluster-use-atomic-slot-migration sends it.
     expect(await order('SLOTSRANGE\0', SLOT, SLOT, 'NODE', one.id)).toBe('OK');
   });

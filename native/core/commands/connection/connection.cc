@@ -188,7 +188,8 @@ void readwrite_command(Call& call) {
 // RESET: restores the connection's initial state, except for the library name and version.
 void reset_command(Call& call) {
   Client& c = call.client;
-  if (c.client_class() == ClientClass::kReplica || c.client_class() == ClientClass::kPrimary) {
+  if (c.client_class() == ClientClass::kReplica || c.client_class() == ClientClass::kPrimary ||
+      c.flags.slot_import || c.flags.slot_export) {
     call.reply().error("ERR can only reset normal client connections");
     return;
   }
