@@ -188,6 +188,14 @@ describe.skipIf(binary === undefined)('check-rdb and valkey-check-rdb', () => {
   });
 
   // valkey-check-rdb crashes on the first module value.
+  test.each([
+    ['\xfe\x80\xff\xff\xff\xff', 'Invalid DB ID 4294967295 in RDB'],
+    [`\xf3\x28${'j'.repeat(40)}\x01\x05\x04`, 'Invalid slot import range in RDB: start=5 end=4'],
+  ])('a record that no server loads, which 9.1.2 lets pass: %#', (record, error) => {
+    writeFileSync(path, `VALKEY080${record}\xff${'\0'.repeat(8)}`, 'latin1');
+    expect(ours([path])).toMatchObject({ code: 1, output: expect.stringContaining(error) });
+  });
+
   test('module data', () => {
     const module = '\x07\x01k\x81\x01\x02\x03\x04\x05\x06\x07\x08';
     const parts = [

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <limits>
 
+#include "base/hashing/crc16.h"
 #include "base/system/clock.h"
 #include "keyspace/value.h"
 #include "persist/foreign/rdb_foreign_indexes.h"
@@ -188,6 +189,8 @@ RdbCheck::Step RdbCheck::read_opcode(RdbOpcode code) {
       activity_ = "read-len";
       if (!in.length(&db_)) return Step::kShort;
       add_line("Selecting DB ID " + std::to_string(db_));
+      if (db_ > std::numeric_limits<int>::max())
+        return failed("Invalid DB ID " + std::to_string(db_) + " in RDB");
       if (db_ < kMaxDatabases && db_ >= profiles_.size()) profiles_.resize(db_ + 1);
       return Step::kNext;
     case RdbOpcode::kResize:
@@ -245,6 +248,10 @@ RdbCheck::Step RdbCheck::read_slot_import() {
   if (!source_.length(&ranges)) return Step::kShort;
   for (; ranges > 0; ranges--) {
     if (!source_.length(&first) || !source_.length(&last)) return Step::kShort;
+    if (first > last || last >= kSlotCount) {
+      return failed("Invalid slot import range in RDB: start=" + std::to_string(first) +
+                    " end=" + std::to_string(last));
+    }
   }
   record(RdbRecord::Kind::kSlotImport, "");
   return Step::kNext;
