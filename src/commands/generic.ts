@@ -181,6 +181,7 @@ export const genericCommands = group('generic', [
     categories: ['keyspace'],
     keys: [keyAt(1, ['RW', 'access', 'update'])],
     dbArgs: 'move',
+    history: [['9.2.0', 'New option `REPLACE`.']],
     arguments: [key('key', { spec: 0 }), integer('db'), optional(token('REPLACE', { since: '9.2.0' }))],
     handler: native('move'),
   }),

@@ -14,6 +14,7 @@ import {
   native,
   oneof,
   optional,
+  pattern,
   string,
   token,
 } from './spec.js';
@@ -132,7 +133,7 @@ export const pathHashCommands = group('pathhash', [
     arity: -4,
     ...READS,
     tips: ['nondeterministic_output'],
-    arguments: [KEY, PATH, integer('cursor'), optional(string('pattern', { token: 'MATCH' })), COUNT],
+    arguments: [KEY, PATH, integer('cursor'), optional(pattern('pattern', { token: 'MATCH' })), COUNT],
   }),
   ph('phset', {
     summary:

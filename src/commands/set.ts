@@ -134,6 +134,7 @@ export const setCommands = group('set', [
     flags: ['readonly', 'fast'],
     categories: ['set'],
     keys: [keyAt(1, ['RO'])],
+    history: [['9.2.0', 'New option `XX`.']],
     arguments: [key('key', { spec: 0 }), string('member'), optional(token('XX', { since: '9.2.0' }))],
     handler: native('sismember', { element: 2 }),
   }),

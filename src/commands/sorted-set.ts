@@ -129,7 +129,10 @@ export const sortedSetCommands = group('sorted-set', [
     flags: ['readonly'],
     categories: ['sortedset'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['6.2.0', 'New options `BYSCORE`, `BYLEX`, `REV` and `LIMIT`.']],
+    history: [
+      ['6.2.0', 'New options `BYSCORE`, `BYLEX`, `REV` and `LIMIT`.'],
+      ['9.2.0', 'New option `XX`.'],
+    ],
     arguments: [
       key('key', { spec: 0 }),
       string('start'),
@@ -151,6 +154,7 @@ export const sortedSetCommands = group('sorted-set', [
     flags: ['readonly'],
     categories: ['sortedset'],
     keys: [keyAt(1, ['RO', 'access'])],
+    history: [['9.2.0', 'New option `XX`.']],
     arguments: [
       key('key', { spec: 0 }),
       string('min'),
@@ -169,14 +173,17 @@ export const sortedSetCommands = group('sorted-set', [
     flags: ['readonly'],
     categories: ['sortedset'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['2.0.0', 'New option `WITHSCORES`.']],
+    history: [
+      ['2.0.0', 'New option `WITHSCORES`.'],
+      ['9.2.0', 'New option `XX`.'],
+    ],
     arguments: [
       key('key', { spec: 0 }),
       double('min'),
       double('max'),
       optional(token('WITHSCORES', { since: '2.0.0' })),
-      optional(block('limit', [integer('offset'), integer('count')], { token: 'LIMIT' })),
       nullIfMissing,
+      optional(block('limit', [integer('offset'), integer('count')], { token: 'LIMIT' })),
     ],
   }),
 
@@ -271,6 +278,7 @@ export const sortedSetCommands = group('sorted-set', [
     flags: ['readonly'],
     categories: ['sortedset'],
     keys: [keyAt(1, ['RO', 'access'])],
+    history: [['9.2.0', 'New option `XX`.']],
     arguments: [
       key('key', { spec: 0 }),
       integer('start'),
@@ -289,6 +297,7 @@ export const sortedSetCommands = group('sorted-set', [
     flags: ['readonly'],
     categories: ['sortedset'],
     keys: [keyAt(1, ['RO', 'access'])],
+    history: [['9.2.0', 'New option `XX`.']],
     arguments: [
       key('key', { spec: 0 }),
       string('max'),
@@ -307,14 +316,17 @@ export const sortedSetCommands = group('sorted-set', [
     flags: ['readonly'],
     categories: ['sortedset'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['2.1.6', 'A leading `(` excludes a bound.']],
+    history: [
+      ['2.1.6', 'A leading `(` excludes a bound.'],
+      ['9.2.0', 'New option `XX`.'],
+    ],
     arguments: [
       key('key', { spec: 0 }),
       double('max'),
       double('min'),
       optional(token('WITHSCORES')),
-      optional(block('limit', [integer('offset'), integer('count')], { token: 'LIMIT' })),
       nullIfMissing,
+      optional(block('limit', [integer('offset'), integer('count')], { token: 'LIMIT' })),
     ],
   }),
 

@@ -37,6 +37,7 @@ export const transactionsCommands = group('transactions', [
     categories: ['transaction'],
     keys: [keysUnknown(['RO', 'access'], 'Each condition names one key.')],
     getKeys: 'exec',
+    history: [['9.2.0', 'Takes conditions.']],
     arguments: [
       optional(
         multiple(

@@ -10,14 +10,24 @@ import { type Command, CommandTable } from '../../src/commands/registry.js';
 import type { CommandCall } from '../../src/handlers/context.js';
 import { bindHandlers } from '../../src/handlers/index.js';
 import { parseReply, type RespClient, RespError, type RespValue } from '../support/resp-client.js';
-import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
+import { findValkeyServer, type RunningValkey, startValkey, valkeyVersion } from '../support/valkey.js';
 import { withoutProse } from './prose.js';
-import { COMMANDS_WITH_CORRECTED_METADATA, VALKEY_GROUPS } from './valkey-commands.js';
+import {
+  COMMANDS_UNLIKE_VALKEY_92,
+  COMMANDS_WITH_CORRECTED_METADATA,
+  VALKEY_91_GROUPS,
+  VALKEY_92_GROUPS,
+} from './valkey-commands.js';
 
 const binary = findValkeyServer();
 
-const table = new CommandTable(VALKEY_GROUPS, { includeUnbuilt: true });
-const unchanged = table.all.filter(({ fullName }) => !COMMANDS_WITH_CORRECTED_METADATA.includes(fullName));
+const isValkey92 = valkeyVersion(binary).startsWith('9.2.');
+const peer = isValkey92
+  ? { groups: VALKEY_92_GROUPS, size: 274, differing: COMMANDS_UNLIKE_VALKEY_92 }
+  : { groups: VALKEY_91_GROUPS, size: 257, differing: COMMANDS_WITH_CORRECTED_METADATA };
+
+const table = new CommandTable(peer.groups, { includeUnbuilt: true });
+const unchanged = table.all.filter(({ fullName }) => !peer.differing.includes(fullName));
 
 /** Our answer to a command line, as the bytes a client would get. */
 function answer(resp: 2 | 3, args: string[]): Buffer {
@@ -70,7 +80,7 @@ describe.skipIf(binary === undefined)('the command table and Valkey', () => {
     test('have the same commands', async () => {
       const count = await both('COMMAND', 'COUNT');
       expect(count.ours.toString()).toBe(count.theirs.toString());
-      expect(table.size).toBe(257);
+      expect(table.size).toBe(peer.size);
       const list = await both('COMMAND', 'LIST');
       expect((parse(list.ours) as string[]).sort()).toEqual((parse(list.theirs) as string[]).sort());
     });
@@ -164,7 +174,7 @@ describe.skipIf(binary === undefined)('the command table and Valkey', () => {
     });
 
     test('keys of generated calls', async () => {
-      const calls = generateCalls().filter((call) => !misleadsValkey(call));
+      const calls = generateCalls().filter((call) => !misleadsValkey(call) && !isUnlikeValkey92(call));
       for (const subcommand of ['GETKEYS', 'GETKEYSANDFLAGS']) {
         const commands = calls.map((call) => ['COMMAND', subcommand, ...call]);
         for (let i = 0; i < commands.length; i += 500) {
@@ -190,6 +200,15 @@ function misleadsValkey(call: readonly string[]): boolean {
     /^xread(group)? (.* )?group (\S* )?streams /i,
     /^xreadgroup (\S* ){0,2}streams /i,
   ].some((pattern) => pattern.test(line));
+}
+
+/** Commands with other key flags, and calls with a malformed number of keys, from which Valkey 9.2 guesses otherwise. */
+function isUnlikeValkey92([name = '', ...args]: readonly string[]): boolean {
+  if (!isValkey92) return false;
+  const isMalformed = (count = '') => !/^[1-9]\d{0,8}$/.test(count);
+  if (/^z(union|inter|diff)store$/.test(name)) return isMalformed(args[1]);
+  if (name === 'msetex') return isMalformed(args[0]);
+  return /^(delex|xackdel|xdelex|phdel)$/.test(name);
 }
 
 /** Keywords of the key extraction functions, valid and invalid numbers, and plain arguments. */

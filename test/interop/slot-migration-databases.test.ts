@@ -1,11 +1,13 @@
-/** Valkey 9.1 loses track of the selected database in an atomic migration, as its source and as its target. */
+/** Valkey 9.1.2 loses track of the selected database in an atomic migration, as its source and as its target. */
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
+import { hasRecentFixes } from '../../src/base/valkey-versions.js';
 import { type CliNode, kvasirNode, runCli, valkeyNode } from '../support/cluster-cli.js';
 import { linked, same } from '../support/replication.js';
 import { jobReaches, startMigration } from '../support/slot-migration.js';
-import { findValkeyServer } from '../support/valkey.js';
+import { findValkeyServer, valkeyVersion } from '../support/valkey.js';
 
 const binary = findValkeyServer();
+const hasFault = (kind: string): boolean => kind === 'valkey' && !hasRecentFixes(valkeyVersion(binary));
 const OPTIONS = ['--cluster-databases', '2', '--cluster-node-timeout', '15000'];
 
 describe.skipIf(binary === undefined)('a Valkey source with two databases', () => {
@@ -57,28 +59,31 @@ describe.skipIf(binary === undefined)('a Valkey source with two databases', () =
     expect(await values(target, 'b')).toEqual(['11', '100']);
   });
 
-  test.each(['valkey', 'kvasir'])('kvasir cluster moves key by key only to Valkey: %s', async (kind) => {
-    const keyInSlotZero = '06S';
-    const target = await (kind === 'valkey' ? valkeyNode(binary!, ...OPTIONS) : kvasirNode(...OPTIONS));
-    const source = await sourceFor(target, keyInSlotZero);
-    const { stdout } = await runCli([
-      'reshard',
-      source.address,
-      '--from',
-      source.id,
-      '--to',
-      target.id,
-      '--slots',
-      '1',
-      '--yes',
-    ]);
-    expect(stdout.includes('key by key')).toBe(kind === 'valkey');
-    expect(await values(target, keyInSlotZero)).toEqual(['10', '100']);
-  });
+  test.each(['valkey', 'kvasir'])(
+    'kvasir cluster moves key by key only to a version with the fault: %s',
+    async (kind) => {
+      const keyInSlotZero = '06S';
+      const target = await (kind === 'valkey' ? valkeyNode(binary!, ...OPTIONS) : kvasirNode(...OPTIONS));
+      const source = await sourceFor(target, keyInSlotZero);
+      const { stdout } = await runCli([
+        'reshard',
+        source.address,
+        '--from',
+        source.id,
+        '--to',
+        target.id,
+        '--slots',
+        '1',
+        '--yes',
+      ]);
+      expect(stdout.includes('key by key')).toBe(hasFault(kind));
+      expect(await values(target, keyInSlotZero)).toEqual(['10', '100']);
+    },
+  );
 });
 
 test.skipIf(binary === undefined).each(['valkey', 'kvasir'])(
-  'with two databases, only a Kvasir target that has a replica gets an atomic migration: %s',
+  'with two databases, a target that has a replica gets an atomic migration only without the fault: %s',
   async (kind) => {
     const [source, target, replica] = await Promise.all([
       kvasirNode(...OPTIONS),
@@ -97,10 +102,10 @@ test.skipIf(binary === undefined).each(['valkey', 'kvasir'])(
     ]);
     await target.client.send('SET', '{a}before', 1);
     await startMigration(source, target);
-    await jobReaches(source, kind === 'valkey' ? /^failed .*key by key/ : /^success/);
+    await jobReaches(source, hasFault(kind) ? /^failed .*key by key/ : /^success/);
     const ends = ['--from', source.id, '--to', target.id];
     const { code, stdout } = await runCli(['reshard', source.address, ...ends, '--slots', '1', '--yes']);
-    expect([code, stdout.includes('key by key')]).toEqual([0, kind === 'valkey']);
+    expect([code, stdout.includes('key by key')]).toEqual([0, hasFault(kind)]);
     await target.client.pipeline([
       ['SET', '{a}after', 1],
       ['WAIT', 1, 0],

@@ -3,10 +3,11 @@ import { ALL_GROUPS, CommandTable } from '../../src/commands/registry.js';
 import type { Argument, CommandSpec } from '../../src/commands/spec.js';
 
 type Declaration = Argument | CommandSpec;
+type Versioned = Pick<CommandSpec, 'since' | 'origin'> | Argument;
 
 const isNewer = (since = ''): boolean => since.startsWith('9.2.');
 /** Whether Valkey 9.1 lacks the item. `since` is a Valkey version unless `origin` is set. */
-const isAdded = (item: Declaration): boolean => item.origin !== undefined || isNewer(item.since);
+const isAdded = (item: Versioned): boolean => item.origin !== undefined || isNewer(item.since);
 const hasAdditions = (item: Declaration): boolean =>
   isAdded(item) || (item.arguments ?? []).some(hasAdditions);
 
@@ -34,16 +35,17 @@ export const COMMANDS_WITH_CORRECTED_METADATA = [
   ),
 ];
 
-function withoutAdditions<T extends Declaration>(items: readonly T[]): T[] {
+/** Leaves out the items, arguments, subcommands and history entries that a version lacks. */
+function without<T extends Declaration>(isAbsent: (item: Versioned) => boolean, items: readonly T[]): T[] {
   return items
-    .filter((item) => !isAdded(item))
+    .filter((item) => !isAbsent(item))
     .map((item) => {
       const { arguments: args, subcommands, history } = item as Partial<CommandSpec>;
-      const earlier = history?.filter(([since]) => !isNewer(since));
+      const earlier = history?.filter(([since]) => !isAbsent({ since }));
       return {
         ...item,
-        arguments: args && withoutAdditions(args),
-        subcommands: subcommands && withoutAdditions(subcommands),
+        arguments: args && without(isAbsent, args),
+        subcommands: subcommands && without(isAbsent, subcommands),
         history: earlier?.length ? earlier : undefined,
       };
     });
@@ -52,10 +54,43 @@ function withoutAdditions<T extends Declaration>(items: readonly T[]): T[] {
 const names = (test: (spec: CommandSpec) => boolean): string[] =>
   ALL_GROUPS.flatMap(({ commands }) => commands.filter(test).map(({ name }) => name));
 
-export const VALKEY_GROUPS = ALL_GROUPS.map((group) => ({
+export const VALKEY_91_GROUPS = ALL_GROUPS.map((group) => ({
   ...group,
-  commands: withoutAdditions(group.commands).map((spec) => ({ ...spec, ...BEFORE_VALKEY_92[spec.name] })),
+  commands: without(isAdded, group.commands).map((spec) => ({ ...spec, ...BEFORE_VALKEY_92[spec.name] })),
 }));
+
+/** Valkey 9.2 has these commands of Redis. Kvasir declares them with Redis's options and versions. */
+const ADOPTED_BY_VALKEY_92 = ['delex', 'increx', 'xackdel', 'xdelex'];
+
+export const VALKEY_92_GROUPS = ALL_GROUPS.map((group) => ({
+  ...group,
+  commands: without(
+    ({ origin }) => origin !== undefined,
+    group.commands.map((spec) =>
+      ADOPTED_BY_VALKEY_92.includes(spec.name) ? { ...spec, origin: undefined } : spec,
+    ),
+  ),
+}));
+
+/**
+ * The commands that Valkey 9.2 describes differently. Kvasir has SET's IFNE from Redis and no client flag H. Its PHDEL needs no
+ * permission to read, and its HOTKEYS RESET is routed to all nodes. The arguments of its PH commands have no summaries.
+ */
+export const COMMANDS_UNLIKE_VALKEY_92 = [
+  ...ADOPTED_BY_VALKEY_92,
+  ...[
+    'set',
+    'client',
+    'client|kill',
+    'client|list',
+    'phdel',
+    'phpathscan',
+    'phprefixes',
+    'hotkeys',
+    'hotkeys|reset',
+  ],
+];
+
 /** The Redis-only commands that the installed Redis 8.8 has. */
 export const REDIS_ONLY_COMMANDS = names((spec) => spec.origin === 'redis' && spec.since !== '8.10.0');
 /** The full names of the commands and subcommands that Valkey 9.1 lacks. */

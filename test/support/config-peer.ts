@@ -3,7 +3,7 @@
  * server listens only on a Unix socket in that directory, so nothing else on the machine is touched.
  */
 
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ import { PrivateDirectory } from '../../src/config/directory.js';
 import { type Directives, loadConfig, parseArguments } from '../../src/config/file.js';
 import { parameters } from '../../src/config/parameters.js';
 import { parseReply, RespClient } from './resp-client.js';
-import { findValkeyServer } from './valkey.js';
+import { findValkeyServer, valkeyVersion } from './valkey.js';
 import { NEW_PARAMETERS } from './valkey-9-2.js';
 
 /** The path of the real server. Names, defaults and messages are those of this one version. */
@@ -22,9 +22,7 @@ export const peer = findPeer();
 
 function findPeer(): string | undefined {
   const path = findValkeyServer();
-  if (path === undefined) return undefined;
-  const { stdout } = spawnSync(path, ['--version'], { encoding: 'latin1' });
-  return stdout.includes('v=9.1.2') ? path : undefined;
+  return valkeyVersion(path) === '9.1.2' ? path : undefined;
 }
 
 /** Creates a directory and returns its real path, as a server reports it in `dir`. */

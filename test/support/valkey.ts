@@ -1,6 +1,6 @@
 /** Runs the real Valkey server, for differential tests. */
 
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,6 +9,12 @@ import { RespClient } from './resp-client.js';
 import { WAIT_MS } from './timeouts.js';
 
 export { findValkeyServer } from '../../scripts/peers.js';
+
+/** The version of a server program, such as `9.1.2`. Empty without a program. */
+export function valkeyVersion(binary: string | undefined): string {
+  if (binary === undefined) return '';
+  return /v=(\S+)/.exec(spawnSync(binary, ['--version'], { encoding: 'latin1' }).stdout)![1]!;
+}
 
 export interface RunningValkey {
   readonly port: number;

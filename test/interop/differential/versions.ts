@@ -33,7 +33,7 @@ function keepsOldAnswer([command = '', ...args]: readonly string[]): boolean {
     return args.some((arg) => /^(phdel|delex|xdelex|xackdel|increx|phscan|hotkeys)/i.test(arg));
   return (
     name.startsWith('z') &&
-    (args.includes('-0') ||
+    (args.some((arg) => /^-0(\.0)?$/.test(arg)) ||
       (args.some((arg) => /^weights$/i.test(arg)) && args.some((arg) => /^(-|0$)/.test(arg))))
   );
 }
@@ -59,6 +59,8 @@ const REWORDED: [RegExp, RegExp][] = [
   ],
   [/^-ERR unknown subcommand .* DEBUG HELP/, /^-ERR Debug option only available for cluster mode/],
   [/Invalid event class character/, /Invalid event class character/],
+  // Valkey 9.1.2's PFDEBUG DECODE reads past the end of a truncated run.
+  [/^-INVALIDOBJ/, /^\$7\r\nZ:16129\r\n$/],
   // Redis's DELEX, XDELEX and XACKDEL.
   [/^-WRONGTYPE/, /^-ERR Key should be of string type/],
   [/^-ERR syntax error/, /^-ERR The `numids` parameter/],
