@@ -70,11 +70,25 @@ function findScratchSpace(): string {
   return bavail * bsize >= SCRATCH_BYTES ? '/dev/shm' : tmpdir();
 }
 
-/** Kvasir reports Valkey 9.1's names of encodings. */
-function renameEncodings(tests: string): void {
+type Substitution = readonly [pattern: RegExp, replacement: string];
+
+/** Keeps the dumps of failed comparisons in the copy of the tests. */
+const FOR_ANY_SERVER: readonly Substitution[] = [[/ \/tmp\//g, ' tests/tmp/']];
+
+const FOR_KVASIR: readonly Substitution[] = [
+  ...FOR_ANY_SERVER,
+  // Kvasir reports Valkey 9.1's names of encodings.
+  [/\bbtree\b/g, 'skiplist'],
+  [/(\$primary hexpire myhash .*\n *assert_encoding) listpack/g, '$1 hashtable'],
+  // Kvasir never forks, and counts its snapshots in this field.
+  [/assert_equal 0 \[s -\d total_forks\]/g, ''],
+];
+
+function adaptTests(tests: string, substitutions: readonly Substitution[]): void {
   for (const file of globSync(join(tests, '**/*.tcl'))) {
-    const text = readFileSync(file, 'latin1');
-    if (text.includes('btree')) writeFileSync(file, text.replaceAll(/\bbtree\b/g, 'skiplist'), 'latin1');
+    let text = readFileSync(file, 'latin1');
+    for (const [pattern, replacement] of substitutions) text = text.replaceAll(pattern, replacement);
+    writeFileSync(file, text, 'latin1');
   }
 }
 
@@ -92,7 +106,7 @@ export class Harness {
       rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 });
     });
     cpSync(join(VALKEY_PEER, 'src/tests'), join(this.#directory, 'tests'), { recursive: true });
-    if (options.isKvasir) renameEncodings(join(this.#directory, 'tests'));
+    adaptTests(join(this.#directory, 'tests'), options.isKvasir ? FOR_KVASIR : FOR_ANY_SERVER);
     symlinkSync(join(VALKEY_PEER, 'src/utils'), join(this.#directory, 'utils'));
   }
 
