@@ -4,7 +4,8 @@
  * A node offers its current keys, those of `primaryauth` and `requirepass`, and its stored ones, which were current before.
  * It drops the stored ones once every member has reported one of our current keys as a current key of its own. Of two nodes,
  * the one that changed its keys last drops only on a report that is still true, so they always keep a key in common.
- * A stored key admits members only. `cluster-bus-password` replaces all of this.
+ * A stored key admits members only. A copy of a node's directory that starts with another password has no stored keys.
+ * `cluster-bus-password` replaces all of this.
  */
 
 import type { Acl } from '../acl/acl.js';
@@ -136,9 +137,18 @@ export class BusKeys implements BusAccessRules, LinkRules, SurveyRules {
   ) {
     this.#file = new KeyFile(owner.path, (text) => deps.log.warning(text));
     const found = this.#file.read();
-    this.offered = [...new Set([...(found ?? []), ...(usedNoPassword(found !== null) ? [NO_PASSWORD] : [])])];
+    const current = currentKeys(deps);
+    if (found?.isCopy && !current.some((key) => found.keys.includes(key)))
+      deps.log.warning(
+        'Dropping the stored keys of the bus, because this directory is a copy and has another password. ' +
+          'If the node has only moved, give it the password of the other nodes.',
+      );
+    else
+      this.offered = [
+        ...new Set([...(found?.keys ?? []), ...(usedNoPassword(found !== null) ? [NO_PASSWORD] : [])]),
+      ];
     this.#hadPassword = this.hasPassword;
-    this.#adopt(currentKeys(deps));
+    this.#adopt(current);
   }
 
   /** Why a node with these other members would run cut off, or null. */
@@ -197,8 +207,9 @@ export class BusKeys implements BusAccessRules, LinkRules, SurveyRules {
   #adopt(current: readonly string[]): void {
     const wasReplaced = this.#isReplaced;
     this.#isReplaced = this.deps.config.value('cluster-bus-password').length > 0;
-    const former =
-      wasReplaced || this.#isReplaced ? [] : this.offered.filter((key) => !current.includes(key));
+    // Without any key, the node would be cut off.
+    const keepsFormer = current.length === 0 || !(wasReplaced || this.#isReplaced);
+    const former = keepsFormer ? this.offered.filter((key) => !current.includes(key)) : [];
     this.#setKeys(current, former.slice(0, MAX_KEYS - current.length));
   }
 
@@ -235,9 +246,10 @@ export class BusKeys implements BusAccessRules, LinkRules, SurveyRules {
       this.#warnOf(awaited);
       return;
     }
-    this.deps.log.notice(
-      'Every member has the current password of the bus. Former ones are no longer valid.',
-    );
+    if (this.owner.members().length > 0)
+      this.deps.log.notice(
+        'Every member has the current password of the bus. Former ones are no longer valid.',
+      );
     this.#setKeys(this.#current, []);
     this.#changed();
     this.owner.dropped?.();

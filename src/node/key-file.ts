@@ -1,5 +1,8 @@
 /** The keys of the bus that a node has used and not dropped. The file lies beside nodes.conf, whose lock covers it. */
 
+import { statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { toPath } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
 import { normalizeText } from '../base/text-file.js';
 import { NO_PASSWORD } from '../bus/bus-password.js';
@@ -8,6 +11,18 @@ import { LOCAL_DISK } from '../shard/disk.js';
 const HEADER = 'kvasir-bus-keys 1';
 
 const isKey = (line: string): boolean => line === NO_PASSWORD || /^[0-9a-f]{64}$/.test(line);
+
+/** Tells the file's directory from a copy of it. A rename, another mount and another host leave it unchanged. */
+function directoryIdOf(path: string): string {
+  const { ino, birthtimeNs } = statSync(toPath(dirname(path)), { bigint: true });
+  return `${ino}:${birthtimeNs}`;
+}
+
+export interface FoundKeys {
+  readonly keys: readonly string[];
+  /** The file was written in another directory. */
+  readonly isCopy: boolean;
+}
 
 export class KeyFile {
   /** The path and the text that it is known to have. */
@@ -25,41 +40,47 @@ export class KeyFile {
   }
 
   /** Null if there is no file. One that cannot be read has no keys. */
-  read(): string[] | null {
+  read(): FoundKeys | null {
     const path = this.#path;
     try {
       const text = path === null ? undefined : LOCAL_DISK.read(path)?.toString('latin1');
       if (text === undefined) return null;
       const [header, ...lines] = normalizeText(text).trim().split(/\s*\n/);
-      if (header !== HEADER || !lines.every(isKey))
+      const [, format, directory] = /^(.*?)(?: (\d+:-?\d+))?$/s.exec(header!)!;
+      if (format !== HEADER || !lines.every(isKey))
         this.warn(`${path} is damaged. Using the keys that can be read.`);
       this.#saved = `${path} ${text}`;
-      return lines.filter(isKey);
+      return {
+        keys: lines.filter(isKey),
+        isCopy: directory !== undefined && directory !== directoryIdOf(path!),
+      };
     } catch (error) {
       this.warn(`Could not read ${path}: ${strerror(error)}`);
-      return [];
+      return { keys: [], isCopy: false };
     }
   }
 
   /** Removes the file if there are no keys. A failure only warns, and the next call tries again. */
   write(keys: readonly string[]): void {
     const path = this.#path;
-    const text = `${[HEADER, ...keys].join('\n')}\n`;
-    if (path === null || this.#saved === `${path} ${text}`) return;
-    const failure = keys.length > 0 ? LOCAL_DISK.replace(path, Buffer.from(text), true) : remove(path);
-    if (failure === null) this.#saved = `${path} ${text}`;
-    else
+    if (path === null) return;
+    const failure = this.#store(path, keys);
+    if (failure !== null)
       this.warn(
         `Could not ${failure.step} ${path}: ${failure.reason}. A restart with another password may cut this node off.`,
       );
   }
-}
 
-function remove(path: string): { step: string; reason: string } | null {
-  try {
-    LOCAL_DISK.remove(path);
-    return null;
-  } catch (error) {
-    return { step: 'remove', reason: strerror(error) };
+  #store(path: string, keys: readonly string[]): { step: string; reason: string } | null {
+    try {
+      const text = keys.length === 0 ? '' : `${HEADER} ${directoryIdOf(path)}\n${keys.join('\n')}\n`;
+      if (this.#saved === `${path} ${text}`) return null;
+      if (text === '') LOCAL_DISK.remove(path);
+      const failure = text === '' ? null : LOCAL_DISK.replace(path, Buffer.from(text), true);
+      if (failure === null) this.#saved = `${path} ${text}`;
+      return failure;
+    } catch (error) {
+      return { step: keys.length === 0 ? 'remove' : 'write', reason: strerror(error) };
+    }
   }
 }

@@ -1,5 +1,5 @@
 /** The server's password changes node by node, and the bus of a cluster or a group follows. */
-import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { infoRows } from '../../../src/base/info-text.js';
@@ -247,6 +247,42 @@ test('no password is a key again after a release that ignores the keys, but not 
   await node.start();
   expect(deployment.keysOf(node)).toEqual(['one', ''].map(keyFor));
   expect(await opensBus(node.busPort, '')).toBe(true);
+});
+
+test.each(['gossip cluster', 'group'] as const)(
+  'in a %s, a copied directory keeps its stored keys only with a password that it had',
+  async (kind) => {
+    const deployment = await Deployment.start(kind, 'one');
+    const [, original, dead] = deployment.nodes as [GroupNode, GroupNode, GroupNode];
+    await dead.kill();
+    await deployment.set(original, 'two');
+    await original.kill();
+    for (const [password, kept] of [
+      ['three', ['three']],
+      ['two', ['two', 'one']],
+    ] as const) {
+      const copy = await GroupNode.create();
+      cpSync(original.directory, copy.directory, { recursive: true });
+      await deployment.run(copy, password);
+      expect(deployment.keysOf(copy)).toEqual(kept.map(keyFor));
+      expect(await opensBus(copy.busPort, 'one')).toBe(kept.length > 1);
+      expect(copy.log.includes('this directory is a copy')).toBe(kept.length === 1);
+      await copy.kill();
+    }
+  },
+);
+
+test('nodes that have only hashes keep the key of a cluster-bus-password that is removed', async () => {
+  const deployment = await Deployment.start('gossip cluster', 'one', 2);
+  for (const node of deployment.nodes) {
+    await node.send('CONFIG', 'SET', 'cluster-bus-password', 'one', 'requirepass', '');
+    node.password = null;
+    await node.send('ACL', 'SETUSER', 'default', '>two');
+    node.password = 'two';
+    expect(await node.send('CONFIG', 'SET', 'cluster-bus-password', '')).toBe('OK');
+    expect(deployment.keysOf(node)).toEqual([keyFor('one')]);
+  }
+  await deployment.whole();
 });
 
 test('keys of format 1 open the bus', async () => {
