@@ -8,6 +8,8 @@ import { freeDescriptors } from '../base/open-files.js';
 import { useRealTicks } from '../base/real-ticks.js';
 import { keepAlive, Listeners } from '../bus/listen.js';
 import type { PeerTls } from '../bus/peer-tls.js';
+import type { NativeServer } from '../native/addon.js';
+import { endsOf } from '../native/tcp-ends.js';
 import type { PortStats } from './sentinel.js';
 import { parseRequest } from './sentinel-request.js';
 import { type SentinelHost, SentinelSession } from './sentinel-session.js';
@@ -22,10 +24,13 @@ const SPARE_DESCRIPTORS = 64;
 
 const DENIED =
   '-DENIED Running in protected mode because protected mode is enabled and no password is set for the default user.\r\n';
+const OTHER_ACCOUNT =
+  '-DENIED Without a password, this embedded server serves only the account that runs it.\r\n';
 const TOO_MANY = '-ERR max number of clients reached\r\n';
 
 export interface SentinelPortDependencies extends SentinelHost {
   readonly boundary: ErrorBoundary;
+  readonly native: Pick<NativeServer, 'reactor'>;
   /** Protected mode is in effect. */
   isProtected(): boolean;
   tls(): PeerTls | null;
@@ -88,7 +93,10 @@ export class SentinelPort extends Listeners {
   }
 
   #refusalOf(client: Socket): string | null {
-    if (!isLoopback(plainIp(client.remoteAddress)) && this.deps.isProtected()) return DENIED;
+    if (this.deps.isProtected()) {
+      if (!isLoopback(plainIp(client.remoteAddress))) return DENIED;
+      if (this.deps.native.reactor.refusesAccount(endsOf(client))) return OTHER_ACCOUNT;
+    }
     const isFull =
       this.#sockets.size >= this.deps.config.int('maxclients') || freeDescriptors() < SPARE_DESCRIPTORS;
     return isFull ? TOO_MANY : null;

@@ -60,6 +60,21 @@ describe.skipIf(process.getuid!() !== 0)('another account', () => {
     ]);
   });
 
+  test('is refused on failover-sentinel-port', async () => {
+    const [port, bus, sentinel] = [await freePort(), await freePort(), await freePort()];
+    await start({
+      port,
+      'failover-group': 'g',
+      'failover-peers': `127.0.0.1:${port}@${bus}`,
+      'cluster-port': bus,
+      'failover-sentinel-port': sentinel,
+    });
+    expect([await answerTo(0, sentinel), await answerTo(OTHER_ACCOUNT, sentinel)]).toEqual([
+      '+PONG',
+      '-DENI',
+    ]);
+  });
+
   test('runs nothing on a connection that it has closed before the server looks', async () => {
     const { server, port } = await start();
     // The server shares this thread, so it cannot accept meanwhile.
