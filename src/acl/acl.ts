@@ -19,7 +19,7 @@ import { AclLog, type Refusal } from './log.js';
 import { checkRoleName, Role } from './role.js';
 import { hasSpaces, joinSelectors, RULE_ERRORS } from './rules.js';
 import type { RuleContext } from './selector.js';
-import { StoredUsers, type UsersToStore } from './stored-users.js';
+import { StoredUsers } from './stored-users.js';
 import { DEFAULT_USER, User } from './user.js';
 
 /** The users in the configuration or the ACL file are invalid, so the server must not start. */
@@ -39,7 +39,7 @@ export interface AclOptions {
 /** The user as which nodes log in to each other while users are shared. Only the data plane has it. */
 export const NODE_USER = '@node';
 
-/** Valkey's CONFIG REWRITE and ACL SAVE write such a line on a server without a password. */
+/** Valkey's CONFIG REWRITE writes such a line on a server without a password. */
 const NOPASS_CONFLICT =
   "A 'user default' line has nopass, so requirepass would have no effect. Remove that line, or replace its nopass with the password.";
 
@@ -87,14 +87,19 @@ export class Acl {
   }
 
   /**
-   * Makes `requirepass` the default user's only password, or sets `nopass` if `requirepass` is empty. Does
-   * nothing if the value is unchanged, so that passwords added by ACL rules stay, unless the user has
-   * `nopass`. `isShared`: the controller has changed the user already.
+   * Makes `requirepass` the default user's only password, or sets `nopass` if `requirepass` is empty. As in Valkey, an
+   * unchanged value leaves the passwords that ACL rules have added. `isShared`: the controller has changed the user already.
    */
   followPassword(isShared = false): void {
     const password = this.#options.config.str('requirepass');
     const user = this.#users.get(DEFAULT_USER)!;
-    if (password === this.#requirepass && !user.flags.includes('nopass')) return;
+    if (password === this.#requirepass && (password === '' || user.hasPassword(password))) {
+      if (password !== '' && user.passwords.length > 1)
+        this.#options.log.warning(
+          "requirepass is unchanged, so the default user's other passwords stay valid. Remove them with ACL SETUSER.",
+        );
+      return;
+    }
     this.#requirepass = password;
     if (isShared) return;
     this.#put(this.#withRequirepass(user.clone()));
@@ -110,9 +115,9 @@ export class Acl {
     );
   }
 
-  /** The default user is what `requirepass` alone makes it. */
-  get #isDefaultImplied(): boolean {
-    const implied = this.#withRequirepass(User.standard(this.#context));
+  /** Whether the default user is what this `requirepass` alone makes it. */
+  #isDefaultImpliedBy(password: string): boolean {
+    const implied = this.#withRequirepass(User.standard(this.#context), password);
     return this.#users.get(DEFAULT_USER)!.describe() === implied.describe();
   }
 
@@ -123,37 +128,44 @@ export class Acl {
 
   /** Anyone may run any command. */
   get isUnrestricted(): boolean {
-    return !this.#isLocked && this.#requirepass === '' && this.#isDefaultImplied;
+    return !this.#isLocked && this.#requirepass === '' && this.#isDefaultImpliedBy('');
   }
 
-  #withRequirepass(user: User): User {
-    const password = this.#options.config.str('requirepass');
+  #withRequirepass(user: User, password = this.#options.config.str('requirepass')): User {
     user.apply('resetpass');
     user.apply(password === '' ? 'nopass' : `>${password}`);
     return user;
   }
 
-  #opensDespitePassword(users: ReadonlyMap<string, User>): boolean {
-    const isGiven = this.#options.config.str('requirepass') !== '' && !this.#requirepassWins;
-    return isGiven && users.get(DEFAULT_USER)?.isOpen === true;
-  }
-
-  /** Settles a conflict between `requirepass` and a `user default` line that has just been loaded. */
-  #reconcileRequirepass(): void {
+  /**
+   * Settles a conflict between `requirepass` and a `user default` line that has just been loaded.
+   * `isEdited`: `requirepass` has changed since the server wrote that line.
+   */
+  #reconcileRequirepass(isEdited = false): void {
     const { config, log } = this.#options;
     const password = config.str('requirepass');
     const user = this.#users.get(DEFAULT_USER)!;
-    if (password === '' || user.hasPassword(password)) return;
-    if (this.#requirepassWins || user.isOpen) {
-      if (this.#requirepassWins)
-        log.notice("The container's password replaces those of the 'user default' line.");
-      else log.warning("WARNING: requirepass replaces the nopass of the ACL file's 'user default' line.");
-      this.#put(this.#withRequirepass(user.clone()));
+    if (password === '') {
+      if (isEdited && user.passwords.length > 0)
+        log.warning(
+          'WARNING: requirepass was removed, but the ACL file keeps the password. To have none, send ACL SETUSER default nopass.',
+        );
       return;
     }
-    log.warning(
-      `WARNING: requirepass has no effect, because a 'user default' line overrides it. Remove that line, or put the password into it.`,
-    );
+    if (isEdited)
+      log.notice("requirepass has changed, and replaces the passwords of the 'user default' line.");
+    else if (user.hasPassword(password)) return;
+    else if (this.#requirepassWins)
+      log.notice("The container's password replaces those of the 'user default' line.");
+    else if (user.isOpen)
+      log.warning("WARNING: requirepass replaces the nopass of the ACL file's 'user default' line.");
+    else {
+      log.warning(
+        `WARNING: requirepass has no effect, because a 'user default' line overrides it. Remove that line, or put the password into it.`,
+      );
+      return;
+    }
+    this.#put(this.#withRequirepass(user.clone()));
   }
 
   /**
@@ -178,7 +190,8 @@ export class Acl {
       }
       this.#put(user);
     }
-    if (this.#opensDespitePassword(users)) throw new AclFatal(NOPASS_CONFLICT);
+    if (this.#requirepass !== '' && !this.#requirepassWins && users.get(DEFAULT_USER)?.isOpen)
+      throw new AclFatal(NOPASS_CONFLICT);
     this.#passwordConflict = this.#findEditedPassword(declared);
     // The controller's file may override both lines, but has not been read yet.
     if (!config.bool('shared-users')) this.checkEditedPassword();
@@ -365,8 +378,10 @@ export class Acl {
     }
     const error = this.replace(text, file);
     if (error !== null || this.#isDraft) return error;
-    this.#reconcileRequirepass();
-    this.#file.loaded(text, this.#contents);
+    const given = this.fileLines();
+    this.#reconcileRequirepass(!this.#isStarted && this.#file.isOutdated(text));
+    // The next start would reconcile them as this one has, but ACL LOAD may have used a password of CONFIG SET.
+    this.#file.loaded(text, this.#isStarted ? given : this.fileLines());
     return null;
   }
 
@@ -375,8 +390,6 @@ export class Acl {
     const parsed = parseAclFile(text, file, this.#context);
     if (typeof parsed === 'string') return parsed;
     const { users, roles } = parsed;
-    // At a start `requirepass` wins instead, because the server may have saved this file itself.
-    if (this.#isStarted && this.#opensDespitePassword(users)) return NOPASS_CONFLICT;
     if (!users.has(DEFAULT_USER))
       users.set(
         DEFAULT_USER,
@@ -463,17 +476,15 @@ export class Acl {
 
   /** Writes the ACL file. Returns false on failure, and logs the reason. */
   save(): boolean {
-    return this.#file.save(this.#contents);
+    return this.#file.save(this.fileLines());
   }
 
-  /** Follows a change of users or of `requirepass`. */
-  autosave(): void {
+  /** Follows a start, and a change of users or of `requirepass`. Returns whether there was anything to write. */
+  autosave(): boolean {
     const { config } = this.#options;
-    if (config.str('aclfile') !== '' && config.bool('acl-autosave')) this.#file.update(this.#contents);
-  }
-
-  get #contents(): UsersToStore {
-    return { lines: this.fileLines(), isDefaultImplied: this.#isDefaultImplied };
+    if (config.str('aclfile') === '' || !config.bool('acl-autosave')) return false;
+    const isDefaultImplied = this.#isDefaultImpliedBy(this.#file.nextPassword);
+    return this.#file.update({ lines: this.fileLines(), isDefaultImplied });
   }
 
   /** The text after `user` and `role` on each line of a file. */
@@ -489,7 +500,7 @@ export class Acl {
   readonly configLines = {
     ...this.lines,
     users: (): string[] => {
-      this.#hasDefaultLine ||= !this.#isDefaultImplied || this.#isArgumentOutdated;
+      this.#hasDefaultLine ||= !this.#isDefaultImpliedBy(this.#requirepass) || this.#isArgumentOutdated;
       return this.all()
         .filter(({ name }) => name !== DEFAULT_USER || this.#hasDefaultLine)
         .map((user) => user.describe());

@@ -1,4 +1,10 @@
-/** A server's `aclfile`: what it held when it was last loaded or written, and `acl-autosave`. */
+/**
+ * A server's `aclfile`: what it held when it was last loaded or written, and `acl-autosave`.
+ *
+ * The default user's password has two sources, and the later change wins. A command's change goes into the file's
+ * `user default` line, with a stamp of the `requirepass` that the next start is expected to have. A start with another
+ * `requirepass` thus knows of an edit. The line is added once that `requirepass` does not imply it, and is never removed.
+ */
 
 import { accessSync, constants, realpathSync } from 'node:fs';
 import { toPath } from '../base/bytes.js';
@@ -7,29 +13,31 @@ import type { Log } from '../base/log.js';
 import { readTextFile } from '../base/text-file.js';
 import type { Config } from '../config/config.js';
 import { writeAclFile } from './file.js';
-import { DEFAULT_USER } from './user.js';
+import { DEFAULT_USER, hashPassword } from './user.js';
 
 export interface UsersToStore {
   readonly lines: readonly string[];
-  /** The default user is what `requirepass` alone makes it. */
+  /** The default user is what `nextPassword` alone makes it. */
   readonly isDefaultImplied: boolean;
 }
 
-const isDefaultLine = (line: string): boolean => line.startsWith(`user ${DEFAULT_USER} `);
-const defaultHashes = (lines: readonly string[]): string =>
-  lines
-    .find(isDefaultLine)
-    ?.match(/ #\w{64}/g)
-    ?.join('') ?? '';
+const DEFAULT_LINE = `user ${DEFAULT_USER} `;
+const isDefaultLine = (line: string): boolean => line.startsWith(DEFAULT_LINE);
 const textOf = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join('');
+
+/** ACL files have no comments, so the stamp is two rules that cancel out. Valkey reads them too. */
+function stampOf(password: string): string {
+  const hash = hashPassword(`requirepass ${password}`);
+  return `#${hash} !${hash} `;
+}
+
+const stampIn = (text: string): string | undefined => /^user default (#(\w{64}) !\2 )/m.exec(text)?.[1];
 
 export class StoredUsers {
   /** The `requirepass` that the next start would have. */
   nextPassword: string;
-  /** The file's text as we left it, and the users that it gives, as ACL SAVE would write them. */
+  /** The file's text as we left it, and the users that it gives, as ACL LIST shows them. */
   #known: { readonly text: string; readonly lines: readonly string[] } = { text: '', lines: [] };
-  /** The default user's passwords at the last load or ACL SAVE. The operator may rely on the file for them. */
-  #givenHashes = '';
 
   constructor(private readonly deps: { readonly config: Config; readonly log: Log }) {
     this.nextPassword = deps.config.str('requirepass');
@@ -45,47 +53,56 @@ export class StoredUsers {
     return readTextFile(this.#path);
   }
 
+  /** Whether the server wrote this text's default user while its configuration had another `requirepass`. */
+  isOutdated(text: string): boolean {
+    const stamp = stampIn(text);
+    return stamp !== undefined && stamp !== stampOf(this.nextPassword);
+  }
+
   /** The server now has the users of this text. */
-  loaded(text: string, users: UsersToStore): void {
+  loaded(text: string, lines: readonly string[]): void {
     const hasDefault = new RegExp(`^\\s*user ${DEFAULT_USER}(\\s|$)`, 'm').test(text);
-    this.#givenHashes = hasDefault ? defaultHashes(users.lines) : '';
-    this.#known = { text, lines: users.lines.filter((line) => hasDefault || !isDefaultLine(line)) };
+    this.#known = { text, lines: lines.filter((line) => hasDefault || !isDefaultLine(line)) };
   }
 
   /** Writes every user, whatever the file has. Returns false on failure, and logs the reason. */
-  save({ lines }: UsersToStore): boolean {
-    const text = textOf(lines);
+  save(lines: readonly string[]): boolean {
+    const text = this.deps.config.bool('acl-autosave') ? this.#stamped(lines) : textOf(lines);
     const error = writeAclFile(this.#path, text);
     if (error !== null) {
       this.deps.log.warning(error);
       return false;
     }
     this.#known = { text, lines };
-    this.#givenHashes = defaultHashes(lines);
     return true;
   }
 
-  /** Writes the users if they have changed, unless that would overwrite an edit. A failure only warns. */
-  update(users: UsersToStore): void {
-    const lines = users.lines.filter((line) => !isDefaultLine(line) || this.#needsDefaultLine(users));
-    const text = textOf(lines);
-    if (text === textOf(this.#known.lines)) return;
+  /** Writes the users if they have changed, unless that would overwrite an edit. A failure only warns. Returns whether they had. */
+  update(users: UsersToStore): boolean {
+    const known = this.#known;
+    const omitsDefault = users.isDefaultImplied && !known.lines.some(isDefaultLine);
+    const lines = omitsDefault ? users.lines.filter((line) => !isDefaultLine(line)) : users.lines;
+    const isSame = lines.length === known.lines.length && lines.every((line, i) => line === known.lines[i]);
+    if (isSame && !this.isOutdated(known.text)) return false;
+    const text = this.#stamped(lines);
     const failure = this.#replace(text);
     if (failure === null) this.#known = { text, lines };
     else
       this.deps.log.warning(
         `WARNING: A restart will undo the change of users, because it is not in ${this.deps.config.str('aclfile')}. ${failure}.`,
       );
+    return true;
   }
 
-  /**
-   * A line that repeats `requirepass` would override a later edit of that. So it goes once the next start would
-   * have that password anyway, unless the operator has put it there.
-   */
-  #needsDefaultLine({ isDefaultImplied, lines }: UsersToStore): boolean {
-    if (!isDefaultImplied || (this.#givenHashes !== '' && this.#givenHashes === defaultHashes(lines)))
-      return true;
-    return this.nextPassword !== this.deps.config.str('requirepass') && this.#known.lines.some(isDefaultLine);
+  /** `nopass` needs no stamp, because any `requirepass` replaces it. */
+  #stamped(lines: readonly string[]): string {
+    return textOf(
+      lines.map((line) =>
+        isDefaultLine(line) && !line.includes(' nopass ')
+          ? line.replace(DEFAULT_LINE, DEFAULT_LINE + stampOf(this.nextPassword))
+          : line,
+      ),
+    );
   }
 
   /** Returns why the file does not have the text, or null. */

@@ -30,14 +30,14 @@ function redactFrom({ server }: CommandCall, args: readonly string[], first: num
   for (let i = first; i < args.length; i++) server.native.commands.redact(i);
 }
 
-function applyChange({ server, client }: CommandCall, run: AclChange): Reply | Promise<Reply> {
-  return refuseLocalChange({ server, client }) ?? server.users.change(client, run);
-}
-
-function changeUsers(call: CommandCall, run: AclChange): Reply | Promise<Reply> {
-  const reply = applyChange(call, run);
-  if (!(reply instanceof ErrorReply)) call.server.users.autosave();
-  return reply;
+function changeUsers({ server, client }: CommandCall, run: AclChange): Reply | Promise<Reply> {
+  const user = server.native.acl.userOf(client.id) ?? '';
+  const reply = refuseLocalChange({ server, client }) ?? server.users.change(client, run);
+  const hasWritten = !(reply instanceof ErrorReply) && server.users.autosave();
+  // Each write waits for the disk. A deferred reply ends this client's turn, so that its pipeline does not stop the others.
+  // A client whose user is gone would be closed before that reply.
+  const yields = hasWritten && client.mayBlock && server.acl.get(user) !== undefined;
+  return yields ? Promise.resolve(reply) : reply;
 }
 
 /** ACL CAT [category] */
@@ -141,7 +141,7 @@ export function aclUsers({ server }: CommandCall): Reply {
 
 export function aclLoad(call: CommandCall): Reply | Promise<Reply> {
   if (call.server.config.str('aclfile') === '') return NO_FILE;
-  return applyChange(call, (acl) => acl.load());
+  return changeUsers(call, (acl) => acl.load());
 }
 
 export function aclSave({ server }: CommandCall): Reply {

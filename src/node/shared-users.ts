@@ -64,6 +64,7 @@ export class SharedUsers implements UsersHost {
     this.#configured = acl.fileLines();
     this.#checkSettings();
     this.#updateLogin();
+    this.autosave();
     // A newcomer with `replicaof` is an ordinary replica until it joins.
     if (config.str('failover-group') !== '' && config.value('replicaof') === null) this.#lock();
     config.onApply(['shared-users', 'cluster-bus-password', 'durable-replication'], () => this.#conflict);
@@ -150,9 +151,9 @@ export class SharedUsers implements UsersHost {
     });
   }
 
-  /** The controller's file has the shared users. */
-  autosave(): void {
-    if (!this.isInUse) this.#deps.acl.autosave();
+  /** Returns whether there was anything to write. The controller's file has the shared users. */
+  autosave(): boolean {
+    return !this.isInUse && this.#deps.acl.autosave();
   }
 
   /** The core checks a command when it arrives, but other changes may come first. Returns whether those have revoked the client. */

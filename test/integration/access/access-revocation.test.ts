@@ -50,6 +50,7 @@ test('setting requirepass to its present value ends nopass, but keeps other pass
   await admin.send('ACL', 'SETUSER', 'default', '>next');
   await setPassword('secret');
   expect(await send('AUTH', 'next')).toBe('OK');
+  await server.logged(/other passwords stay valid/);
 });
 
 test('an HTTPS connection does not outlast the authority of its certificate', async () => {

@@ -63,7 +63,7 @@ test('an edit that was not loaded stays, until ACL SAVE', async () => {
     ['default', 'shop'],
   ]);
   await run('ACL SAVE', 'ACL DELUSER shop');
-  expect(text()).toBe('');
+  expect(text()).toMatch(/^user default [^\n]*\n$/);
 });
 
 test('a file that cannot be written only warns, and a link stays a link', async () => {
@@ -129,4 +129,48 @@ test('a password that returns after CONFIG REWRITE has dropped requirepass is st
   const { run, loginsAfterCrash } = await start('', 'requirepass back');
   await run('AUTH back', 'ACL SETUSER default nopass', 'CONFIG REWRITE', 'ACL SETUSER default >back');
   expect(await loginsAfterCrash('default any', 'default back')).toEqual(['default back']);
+});
+
+test('an edit of requirepass ends a change of password that ACL SETUSER has begun', async () => {
+  const { config, run, loginsAfterCrash } = await start('', 'requirepass old');
+  await run('AUTH old', 'ACL SETUSER default >new');
+  expect(await loginsAfterCrash('old', 'new')).toEqual(['old', 'new']);
+  writeFileSync(config, readFileSync(config, 'latin1').replace('pass old', 'pass new'));
+  expect(await loginsAfterCrash('old', 'new')).toEqual(['new']);
+});
+
+test('a requirepass that has replaced nopass can be edited, and the file loads', async () => {
+  const { config, run, loginsAfterCrash } = await start(
+    'user default on nopass ~* &* +@all\n',
+    'requirepass first',
+  );
+  await run('AUTH first', 'ACL LOAD', 'ACL SETUSER shop');
+  writeFileSync(config, readFileSync(config, 'latin1').replace('first', 'second'));
+  expect(await loginsAfterCrash('first', 'second')).toEqual(['second']);
+});
+
+test('the password stays when a configuration without one replaces the rewritten file', async () => {
+  const { server, config, run, loginsAfterCrash } = await start('user default on >old ~* &* +@all\n');
+  const template = readFileSync(config);
+  await run('AUTH old', 'ACL SETUSER default >new', 'CONFIG SET requirepass new', 'CONFIG REWRITE');
+  writeFileSync(config, template);
+  expect(await loginsAfterCrash('default old', 'default new')).toEqual(['default new']);
+  await server.logged(/requirepass was removed, but the ACL file keeps the password/);
+});
+
+test('other clients are served within a pipeline of changes', async () => {
+  const { server } = await start('');
+  const [admin, other] = [await server.connect(), await server.connect()];
+  const changes = Array.from({ length: 100 }, (_, i) => ['ACL', 'SETUSER', `user${i}`]);
+  const replies = admin.pipeline(changes);
+  let count = 1;
+  while (count === 1) count = ((await other.send('ACL', 'USERS')) as string[]).length;
+  expect(count).toBeLessThan(changes.length);
+  expect(await replies).toEqual(changes.map(() => 'OK'));
+});
+
+test('a client that deletes its own user gets the reply', async () => {
+  const { run, text } = await start('user me on >pw +@all\n');
+  await run('AUTH me pw', 'ACL DELUSER me');
+  expect(text()).toBe('');
 });

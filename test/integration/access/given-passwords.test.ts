@@ -77,7 +77,8 @@ test('ACL LOAD does not undo requirepass', async () => {
     ['AUTH', 'secret'],
     ['ACL', 'LOAD'],
   ]);
-  expect(loaded).toMatchObject({ message: expect.stringContaining('has nopass') });
+  expect(loaded).toBe('OK');
+  await server.logged(/requirepass replaces the nopass/);
   expect(await (await server.connect()).send('PING')).toMatchObject({
     message: expect.stringMatching(/^NOAUTH/),
   });
