@@ -233,3 +233,11 @@ test('a key that the source gains behind the cursor is a difference', async () =
   await written;
   expect(lines).toEqual([expect.stringMatching(/new.* is missing on the target/)]);
 });
+
+test('the sign of a score of zero is no difference', async () => {
+  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  const member = 'm'.repeat(100);
+  await run(source.client, `ZADD z -0 ${member}`);
+  await run(target.client, `ZADD z 0 ${member}`);
+  expect(await verify(source.address, target.address, 1)).toEqual([]);
+});

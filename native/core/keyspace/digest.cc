@@ -20,8 +20,9 @@ struct BigEndian {
 
 void digest_entry(Sha1::Digest* digest, const Entry& e, int64_t time) {
   // Valkey has one type number for the values of all modules.
-  constexpr uint32_t kModuleType = 5;
-  const uint32_t type = e.type() > Type::kStream ? kModuleType : static_cast<uint32_t>(e.type());
+  constexpr uint32_t kModuleType = 5, kPathHashType = 7;
+  uint32_t type = e.type() > Type::kStream ? kModuleType : static_cast<uint32_t>(e.type());
+  if (e.type() == Type::kPathHash) type = kPathHashType;
   digest_mix(digest, BigEndian(type).slice());
   value_mix(e, digest, time);
   if (e.expire_ms() != kNoExpiry) digest_xor(digest, "!!expire!!");

@@ -195,3 +195,9 @@ test('the console pages through paths', async () => {
   expect([length, rows.length, next]).toEqual([150, 50, null]);
   expect(rows[0]).toMatchObject({ label: { bytes: '/200' }, values: [{ bytes: 'f' }, { bytes: '100' }] });
 });
+
+test("a path hash has Valkey 9.2's digest", async () => {
+  const { client } = await start();
+  await run(client, 'PHSET p a FIELDS 1 f v');
+  expect(await client.send('DEBUG', 'DIGEST')).toBe('8382a193d22e9fe26335e4f3f6d241b7ece82709');
+});

@@ -177,6 +177,7 @@ constinit const TypeCodec kZsetCodec = {
     .aof_write = write_zset,
     .aof_add = kAddCommand,
     .scan_elements = scan_elements,
+    .mix_repeatable = zset_mix_without_signed_zeros,
 };
 
 }  // namespace kvasir

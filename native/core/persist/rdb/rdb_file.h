@@ -58,7 +58,7 @@ constexpr bool is_inline_command(uint8_t code, int version) {
 }
 inline constexpr char kInlineCommandRefusal[] =
     "The RDB holds commands of a forkless full sync, which Kvasir does not replay. "
-    "Load it in Valkey, run SAVE or BGREWRITEAOF there, and copy the new file.";
+    "Load it in Valkey, run SAVE there, or BGREWRITEAOF for an AOF, and copy the new files.";
 
 // Types of values that modules have written.
 inline constexpr uint8_t kRdbModulePreRelease = 6, kRdbModule = 7;

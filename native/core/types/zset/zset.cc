@@ -470,16 +470,19 @@ size_t recount(CollectionView c) {
   return is_big(c) ? big_charge(big(c), big(c).dict.recount_weight()) : charge(c);
 }
 
-void mix(CollectionView c, Sha1::Digest* digest) {
+void mix_members(CollectionView c, bool keeps_sign_of_zero, Sha1::Digest* digest) {
   char tmp[kInt64Chars + 1];
   char score[kDoubleChars];
   for (ZsetCursor at(c, 0); at.valid(); at.next()) {
     Sha1::Digest one{};
     digest_mix(&one, at.member(tmp));
-    digest_mix(&one, {score, format_double_short(score, at.score())});
+    digest_mix(&one,
+               {score, format_double_short(score, keeps_sign_of_zero || at.score() != 0 ? at.score() : 0)});
     digest_xor(digest, {reinterpret_cast<const char*>(one.data()), one.size()});
   }
 }
+
+void mix(CollectionView c, Sha1::Digest* digest) { mix_members(c, true, digest); }
 
 void destroy(Collection c) { zset_destroy(c); }
 
@@ -499,6 +502,8 @@ void prefetch_member(CollectionView c, uint64_t hash, unsigned step) {
 }
 
 }  // namespace
+
+void zset_mix_without_signed_zeros(CollectionView c, Sha1::Digest* digest) { mix_members(c, false, digest); }
 
 const CollectionOps kZsetOps = {zset_size, duplicate,   destroy,     free_effort,    bytes,
                                 charge,    recount,     mix,         walk_effort,    open_walk,

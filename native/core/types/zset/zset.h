@@ -153,6 +153,10 @@ uint64_t zset_scan(CollectionView c, uint64_t cursor, F&& emit) {
       cursor, [&](const ScoredMember* m) { emit(m->bytes(), m->score); });
 }
 
+// As CollectionOps::mix, but -0 counts as 0. Whether a server keeps that sign depends on its version and on
+// the encoding.
+void zset_mix_without_signed_zeros(CollectionView c, Sha1::Digest* digest);
+
 extern const CollectionOps kZsetOps;
 
 }  // namespace kvasir
