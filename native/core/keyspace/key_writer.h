@@ -67,7 +67,9 @@ class KeyWriter {
   [[nodiscard]] uint64_t key_hash() const { return key_.hash; }
   [[nodiscard]] const Database& db() const { return db_; }
   // Whether a snapshot still needs the existing key's value.
-  [[nodiscard]] bool is_due_for_snapshot() const { return ks_.is_due_for_snapshot(db_, key_, *entry_); }
+  [[nodiscard, gnu::always_inline]] bool is_due_for_snapshot() const {
+    return ks_.is_due_for_snapshot(db_, key_, *entry_);
+  }
 
   // --- editing ---
   // The collection of an existing key. It may be moved or converted through this reference.

@@ -67,15 +67,19 @@ int64_t set_pairs(const Call& call) {
   pairs.prepare(hash);
   int64_t added = 0;
   size_t revived = 0;
-  ElementLookahead ahead(call, 2);
-  for (int i = 2; i < call.argc(); i += 2) {
-    const HashStored stored =
-        hash.set_field(call.arg(i), hash.input(i + 1), kNoExpiry, false, ahead.hash(hash.dict(), i));
+  const auto set = [&](int i, uint64_t known) __attribute__((always_inline)) {
+    const HashStored stored = hash.set_field(call.arg(i), hash.input(i + 1), kNoExpiry, false, known);
     if (stored != HashStored::kUpdated) added++;
     if (stored == HashStored::kRevived) [[unlikely]] {
       hash.name_field(call.arg(i));
       revived++;
     }
+  };
+  if (call.argc() == 4 || hash.dict() == nullptr) {
+    for (int i = 2; i < call.argc(); i += 2) set(i, call.known_hash(i));
+  } else {
+    ElementLookahead ahead(call, 2);
+    for (int i = 2; i < call.argc(); i += 2) set(i, ahead.hash(hash.dict(), i));
   }
   hash.report_expired(revived);
   hash.changed_without_event(pairs.count());
