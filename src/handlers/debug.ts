@@ -300,6 +300,18 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
     help: `DROP-CLUSTER-PACKET-FILTER <packet-type>
     Discards incoming bus messages of one type: -1 for none, -2 for every type.`,
   },
+  'cluster-failover-delay': {
+    argc: [3, 3],
+    run: ({ server }, args) => {
+      const delay = integer(args[2]!);
+      if (delay === undefined || delay < -1) return NOT_AN_INTEGER;
+      if (server.cluster !== null)
+        server.cluster.topology.debug.failoverDelay = delay < 0 ? undefined : delay;
+      return OK;
+    },
+    help: `CLUSTER-FAILOVER-DELAY <ms>
+    Sets the unit of a replica's wait before an election: -1 for the default.`,
+  },
   'close-cluster-link-on-packet-drop': clusterSwitch(
     'closeOnDrop',
     `CLOSE-CLUSTER-LINK-ON-PACKET-DROP <0|1>

@@ -22,6 +22,8 @@ export interface BusDebug {
   noRandomPing: boolean;
   /** Disables new connections, repeated MEETs and handshake timeouts. */
   noReconnection: boolean;
+  /** Replaces the unit of the election delay, and removes its random part. */
+  failoverDelay?: number | undefined;
 }
 
 /** Work that runs once at the end of a turn, however often it was requested. */

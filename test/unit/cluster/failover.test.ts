@@ -37,6 +37,15 @@ function delayOf(harness: Harness): number {
 }
 
 describe('an election', () => {
+  test('waits exactly as long as DEBUG CLUSTER-FAILOVER-DELAY says', () => {
+    const harness = Harness.up('r', CLUSTER);
+    harness.offset = 100;
+    harness.bus.debug.failoverDelay = 3000;
+    fail(harness, 'a');
+    harness.bus.settle();
+    expect(delayOf(harness)).toBe(3000);
+  });
+
   test('requests votes, is won with a majority, and promotes the replica', () => {
     const harness = orphan();
     expect(harness.myself.is(Flag.myPrimaryFail)).toBe(true);

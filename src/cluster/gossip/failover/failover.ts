@@ -159,7 +159,8 @@ export class Failover {
     election.isContested = false;
     election.rank = this.#rank(primary);
     election.primaryRank = this.#primaryRank();
-    election.at = now + delay + (delay > 0 ? world.random(delay) : 0);
+    election.at =
+      now + delay + (delay > 0 && context.debug.failoverDelay === undefined ? world.random(delay) : 0);
     election.at += election.rank * 2 * delay + election.primaryRank * delay;
     if (world.offset() === 0) election.at += NO_DATA_DELAY;
     if (manual.active) {
@@ -215,7 +216,8 @@ export class Failover {
    * tick, so unlike in Valkey the unit grows with each election that had no winner.
    */
   get #delay(): number {
-    const { settings, election } = this.context;
+    const { debug, settings, election } = this.context;
+    if (debug.failoverDelay !== undefined) return debug.failoverDelay;
     const spacing = 1 + Math.min(election.split, MAX_SPLIT);
     return Math.floor(Math.min((settings.nodeTimeout / 30) * spacing, LONGEST_DELAY));
   }
