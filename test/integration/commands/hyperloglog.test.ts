@@ -29,12 +29,16 @@ test('a few elements are counted exactly, and stay sparse', async () => {
   expect(await client.send('PFDEBUG', 'DECODE', 'h')).toBe('Z:8436 v:1,1 Z:4274 v:2,1 Z:3068 v:1,1 Z:603');
 });
 
-test('PFDEBUG DECODE refuses a truncated run', async () => {
-  await client.send('SET', 'h', `HYLL\x01${'\0'.repeat(11)}\x7f`);
-  expect(await client.send('PFDEBUG', 'DECODE', 'h')).toEqual(
-    new RespError('INVALIDOBJ Corrupted HLL object detected'),
-  );
-});
+test.each(['PFCOUNT h', 'PFMERGE d h', 'PFDEBUG TODENSE h', 'PFDEBUG DECODE h'])(
+  '%s refuses a truncated run',
+  async (line) => {
+    // With a zero as the missing byte, the runs would cover all registers.
+    await client.send('SET', 'h', `HYLL\x01${'\0'.repeat(10)}\x80\x3f\x3f\x3f\x3e\x7f`);
+    expect(await client.send(...line.split(' '))).toEqual(
+      new RespError('INVALIDOBJ Corrupted HLL object detected'),
+    );
+  },
+);
 
 test('many elements make it dense, with an estimate close to their number', async () => {
   for (let i = 0; i < 20_000; i += 1000) await client.send('PFADD', 'h', ...elements(i, 1000));

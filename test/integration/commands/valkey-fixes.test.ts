@@ -105,3 +105,11 @@ test('a tracked key does not collect the clients that have left', async () => {
   const [info] = await run('INFO stats', 'CLIENT TRACKING OFF');
   expect(Number(/tracking_total_items:(\d+)/.exec(`${info}`)![1])).toBeLessThan(10);
 });
+
+test('GEOSEARCH finds the members of a polygon whose vertices average to a pole', async () => {
+  const [, found] = await run(
+    'GEOADD points 0 45 a 10 -20 b 0 -60 c',
+    'GEOSEARCH points BYPOLYGON 4 -90 -30 90 -30 90 85 -90 85',
+  );
+  expect((found as string[]).sort()).toEqual(['a', 'b']);
+});

@@ -37,16 +37,16 @@ bool make_dense(const Call& call, KeyWriter& key, HllValue& value) {
 
 void reply_runs(const Call& call, Slice s) {
   std::string text;
-  size_t bytes = hll::kHeaderSize;
+  bool is_truncated = false;
   hll::for_each_run(s, [&](uint8_t value, size_t length, bool two_bytes) {
-    bytes += two_bytes ? 2 : 1;
+    is_truncated = length > hll::kRegisters;
     char run[32];
     const int n = value != 0 ? snprintf(run, sizeof run, "v:%d,%zu ", value, length)
                              : snprintf(run, sizeof run, "%c:%zu ", two_bytes ? 'Z' : 'z', length);
     text.append(run, static_cast<size_t>(n));
     return true;
   });
-  if (bytes > s.size) return corrupt_hll(call);
+  if (is_truncated) return corrupt_hll(call);
   if (!text.empty()) text.pop_back();
   call.reply().bulk(text);
 }

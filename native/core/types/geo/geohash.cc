@@ -195,7 +195,13 @@ Point centroid(const std::vector<Point>& points) {
     y += from_axis * std::sin(radians(longitude));
     z += std::sin(radians(latitude));
   }
-  return {degrees(std::atan2(y, x)), degrees(std::atan2(z, std::sqrt(x * x + y * y)))};
+  const Point centre{degrees(std::atan2(y, x)), degrees(std::atan2(z, std::sqrt(x * x + y * y)))};
+  if (std::fabs(centre.latitude) <= kRows.max) return centre;
+  // The longitudes have cancelled out, and the map does not reach the poles. Take the middle of the bounding
+  // box.
+  const auto [west, east] = std::ranges::minmax(points, {}, &Point::longitude);
+  const auto [south, north] = std::ranges::minmax(points, {}, &Point::latitude);
+  return {(west.longitude + east.longitude) / 2, (south.latitude + north.latitude) / 2};
 }
 
 std::vector<ScoreInterval> cover(const Shape& shape) {

@@ -92,10 +92,9 @@ void for_each_run(Slice s, F&& f) {
     } else if ((b & 0x40) == 0) {
       more = f(uint8_t{0}, size_t{b & 0x3fu} + 1, false);
     } else {
-      // A missing second byte counts as 0.
-      const uint8_t low = p < end ? *p : 0;
-      p++;
-      more = f(uint8_t{0}, (size_t{b & 0x3fu} << 8 | low) + 1, true);
+      // A run that lacks its second byte gets a length that never fits.
+      const size_t length = p < end ? (size_t{b & 0x3fu} << 8 | *p++) + 1 : kRegisters + 1;
+      more = f(uint8_t{0}, length, true);
     }
     if (!more) return;
   }
