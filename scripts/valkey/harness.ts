@@ -81,6 +81,7 @@ const FOR_KVASIR: readonly Substitution[] = [
   [/\bbtree\b/g, 'skiplist'],
   [/(\$primary hexpire myhash .*\n *assert_encoding) listpack/g, '$1 hashtable'],
   [/assert_encoding (listpack|\$encoding) (myhash|\w+\{t\})/g, '', 'hashexpire.tcl'],
+  [/assert_equal \$encoding \[\$\w+ object encoding \w+\]/g, '', 'hashexpire.tcl'],
   // Kvasir never forks, and counts its snapshots in this field.
   [/assert_equal 0 \[s -\d total_forks\]/g, ''],
 ];
