@@ -27,7 +27,7 @@ async function start(limit: number, ...options: string[]) {
 }
 
 test.skipIf(SANITIZED)('a raised limit counts at once when maxmemory is raised too', async () => {
-  const { client, write, reads, server } = await start(64 * MB);
+  const { client, write, reads, server } = await start(64 * MB, '--maxmemory', '50mb');
   expect(await reads()).toBe(false);
   write('memory.max', 2048 * MB);
   await client.send('CONFIG', 'SET', 'maxmemory', '1gb');

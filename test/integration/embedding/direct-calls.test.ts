@@ -287,7 +287,7 @@ describe('callSync()', () => {
   test('leaves no write for process.exit() to lose while an fsync runs', async () => {
     const dir = temporaryDir();
     const server = await startEmbedded({ dir });
-    const file = join(dir, 'appendonlydir/dump.rdb.aof.1.incr.aof');
+    const file = join(dir, 'appendonlydir/appendonly.aof.1.incr.aof');
     let unwritten = 0;
     // An fsync starts once a second.
     for (let size = 0, until = performance.now() + 1200; performance.now() < until;) {

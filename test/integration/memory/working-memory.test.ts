@@ -29,8 +29,10 @@ test('a long read does not count against maxmemory while it runs', async () => {
 });
 
 test('a long read fails at the ceiling, and its connection goes on', async () => {
-  const { client } = await start([], cgroupOf(64 * MB));
+  // Without maxmemory, so small a container would refuse the list.
+  const { client } = await start(['--maxmemory', '1gb'], cgroupOf(64 * MB));
   for (let i = 0; i < 200; i++) await client.send('RPUSH', 'list', ...Array(1000).fill('x'.repeat(200)));
+  await client.send('CONFIG', 'SET', 'maxmemory', 0);
   expect(
     await client.pipeline([
       ['LRANGE', 'list', 0, -1],

@@ -20,8 +20,13 @@ function server(saved: string | null = SYNCED, settings: Record<string, unknown>
     isControlled: true,
     isStoreFailing: false,
     hasKeys: true,
-    aofOffset: 50,
-    aof: { foundAtStart: true, hasBase: true, isNewest: false, stats: { writeOk: true } },
+    aof: {
+      foundAtStart: true,
+      start: { loadedOffset: 50 },
+      hasBase: true,
+      isNewest: false,
+      stats: { writeOk: true },
+    },
     rdb: { loader: { foundAtStart: false }, predatesSync: false, isCurrent: true },
     topology: {
       recovering: false,
@@ -49,7 +54,6 @@ function server(saved: string | null = SYNCED, settings: Record<string, unknown>
       onChange: (listener: never) => listeners.push(listener),
     },
     native: {
-      aof: { loadedOffset: () => state.aofOffset },
       cluster: { hasKeys: () => state.hasKeys },
     },
     ...{ aof, rdb, replication },
@@ -167,7 +171,8 @@ describe('under gossip', () => {
     ['of an earlier release in durable mode is compared', -1, true, { 'durable-replication': true }, 1],
   ])('after a reboot, an AOF %s', (_, aofOffset, hasKeys, settings, outdatedAt) => {
     const { state, files } = gossiping('aof-written:another-boot', settings);
-    Object.assign(state, { aofOffset, hasKeys });
+    state.aof.start.loadedOffset = aofOffset;
+    state.hasKeys = hasKeys;
     expect(files.assessLoad()).toMatchObject({ outdatedAt, aofOffset: Math.max(0, aofOffset) });
   });
 
