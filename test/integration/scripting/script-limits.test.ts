@@ -221,13 +221,14 @@ describe('memory between scripts', () => {
   });
 
   test('the script cache is limited and counts against maxmemory', async () => {
-    const { send, info } = await start(['--maxmemory', '30mb']);
+    const { send, info } = await start();
     const source = (i: number) => `return ${i} + #'${'x'.repeat(MB)}'`;
     let loaded = 0;
     while (!`${await send('SCRIPT', 'LOAD', source(loaded))}`.includes('not enough memory')) loaded++;
     expect(await info('used_memory_lua')).toBeGreaterThan(loaded * MB);
     expect(await info('used_memory_scripts_eval')).toBeGreaterThan(loaded * MB);
     expect(await info('used_memory')).toBeGreaterThan(2 * loaded * MB);
+    await send('CONFIG', 'SET', 'maxmemory', '30mb');
     expect(await send('SET', 'k', 'v')).toMatch(/^OOM/);
     for (const i of [-1, -2, -3]) expect(await send('EVAL', source(i), 0)).toBe(MB + i);
     expect(await info('number_of_cached_scripts')).toBe(loaded + 1);
