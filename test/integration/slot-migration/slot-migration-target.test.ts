@@ -208,7 +208,7 @@ test('a promoted replica does not claim a half-imported slot whose owner it does
   await jobReaches(source, /^waiting-to-pause/);
   const replies = await replica.client.pipeline([
     ['MULTI'],
-    ['CLUSTER', 'DELSLOTS', SLOT],
+    ['CLUSTER', 'FORGET', source.id],
     ['CLUSTER', 'FAILOVER', 'TAKEOVER'],
     ['EXEC'],
   ]);
