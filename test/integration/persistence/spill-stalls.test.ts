@@ -67,7 +67,8 @@ async function startFilled(systemMemory?: number) {
     const cgroup = cgroupOf(systemMemory);
     server.env = { ...cgroup, LD_PRELOAD: `${cgroup.LD_PRELOAD} ${server.disk.env.LD_PRELOAD}` };
     await server.process.kill();
-    await server.launch('--save', '');
+    // Without a maxmemory, the writes would be refused before a save is at risk.
+    await server.launch('--save', '', '--maxmemory', '4gb');
   }
   await server.client.send('DEBUG', 'POPULATE', KEYS, 'key', 4000);
   return { server, client: server.client, figure: async (name: string) => Number(await server.info(name)) };
