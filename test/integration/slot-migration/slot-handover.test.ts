@@ -175,7 +175,7 @@ test('an import that the target refuses fails on both sides with the cause', asy
     expect(await target.client.send('CLUSTER', 'COUNTKEYSINSLOT', SLOT)).toBe(0);
   };
   await allow('~*');
-  await fails(/NOPERM .*'set' command/);
+  await fails(/'set' failed with: NOPERM .* to run/);
   await allow('+@write', '~b');
   await fails(/NOPERM .* key/);
   await allow('+@write', '~*');
