@@ -51,9 +51,9 @@ TEST(trimming_about_is_propagated_as_what_it_did) {
   CHECK_EQ(b.run("XTRIM s minid ~ 6 LIMIT 2"), ":2");
   CHECK_EQ(b.signals.events, "xtrim:s ");
   CHECK_EQ(b.changes, uint64_t{2});
-  CHECK_EQ(b.stream, "XTRIM s minid = 5-0 LIMIT 2");
+  CHECK_EQ(b.stream, "XTRIM s minid = 5-0");
   b.run("XADD s MINID ~ 9 LIMIT 1 7-0 f v");
-  CHECK_EQ(b.stream, "XADD s MINID = 5-0 LIMIT 1 7-0 f v");
+  CHECK_EQ(b.stream, "XADD s MINID = 5-0 7-0 f v");
   CHECK_EQ(b.run("XTRIM s MAXLEN 1"), ":2");
   CHECK_EQ(b.stream, "XTRIM s MAXLEN 1");
 }
@@ -68,7 +68,7 @@ TEST(deleting_and_setting_ids) {
   CHECK_EQ(b.stream, "");
   CHECK_EQ(b.run("XSETID s 7-0 ENTRIESADDED 9 MAXDELETEDID 6-0"), "+OK");
   CHECK_EQ(b.signals.events, "xsetid:s ");
-  CHECK_EQ(b.signals.modified, "");
+  CHECK_EQ(b.signals.modified, "s ");
   CHECK_EQ(b.stream, "XSETID s 7-0 ENTRIESADDED 9 MAXDELETEDID 6-0");
 }
 
@@ -91,7 +91,7 @@ TEST(groups_and_consumers) {
   CHECK_EQ(b.signals.events, "xgroup-delconsumer:s ");
   CHECK_EQ(b.run("XGROUP DESTROY s g"), ":1");
   CHECK_EQ(b.signals.events, "xgroup-destroy:s ");
-  CHECK_EQ(b.signals.modified, "");
+  CHECK_EQ(b.signals.modified, "s ");
   CHECK_EQ(b.run("XGROUP DESTROY s g"), ":0");
   CHECK_EQ(b.stream, "");
 }
@@ -101,7 +101,7 @@ TEST(deliveries_are_propagated_as_claims) {
   CHECK_EQ(b.run("XREADGROUP GROUP g c COUNT 2 STREAMS s >"),
            "*1 *2 $1 s *2 *2 $3 1-0 *2 $1 f $1 v *2 $3 2-0 *2 $1 f $1 v");
   CHECK_EQ(b.signals.events, "xgroup-createconsumer:s ");
-  CHECK_EQ(b.signals.modified, "");
+  CHECK_EQ(b.signals.modified, "s ");
   CHECK_EQ(b.changes, uint64_t{2});
   CHECK_EQ(b.stream, "XCLAIM s g c 0 1-0 TIME " + kTime + " RETRYCOUNT 1 FORCE JUSTID LASTID 1-0|" +
                          "XCLAIM s g c 0 2-0 TIME " + kTime + " RETRYCOUNT 1 FORCE JUSTID LASTID 2-0|" +

@@ -125,7 +125,7 @@ TEST(a_union_adds_zeros) {
   CHECK_EQ(b.run("ZINTER 2 a b WITHSCORES"), "*2 $1 x $1 0");
 }
 
-TEST(negative_offsets_count_from_the_end_of_a_skiplist) {
+TEST(negative_offsets_give_no_members) {
   for (const int64_t entries : {128, 0}) {
     Bench b;
     b.core.settings.encodings.zset_max_listpack_entries = entries;
@@ -133,12 +133,12 @@ TEST(negative_offsets_count_from_the_end_of_a_skiplist) {
     const bool big = entries == 0;
     const char* none = "*0";
     CHECK_EQ(b.encoding("z"), big ? "skiplist" : "listpack");
-    CHECK_EQ(b.run("ZRANGE z - + BYLEX LIMIT -2 9"), big ? "*2 $1 d $1 e" : none);
-    CHECK_EQ(b.run("ZRANGE z [d [b BYLEX REV LIMIT -2 -1"), big ? "*2 $1 c $1 b" : none);
-    CHECK_EQ(b.run("ZRANGE z [b [d BYLEX LIMIT -3 1"), big ? "*1 $1 b" : none);
+    CHECK_EQ(b.run("ZRANGE z - + BYLEX LIMIT -2 9"), none);
+    CHECK_EQ(b.run("ZRANGE z [d [b BYLEX REV LIMIT -2 -1"), none);
+    CHECK_EQ(b.run("ZRANGE z [b [d BYLEX LIMIT -3 1"), none);
     CHECK_EQ(b.run("ZRANGE z [b [d BYLEX LIMIT -4 1"), none);
-    CHECK_EQ(b.run("ZRANGEBYSCORE z -inf inf LIMIT -1 5"), big ? "*1 $1 e" : none);
-    CHECK_EQ(b.run("ZREVRANGEBYSCORE z inf -inf LIMIT -5 1"), big ? "*1 $1 e" : none);
+    CHECK_EQ(b.run("ZRANGEBYSCORE z -inf inf LIMIT -1 5"), none);
+    CHECK_EQ(b.run("ZREVRANGEBYSCORE z inf -inf LIMIT -5 1"), none);
     CHECK_EQ(b.run("ZREVRANGEBYSCORE z inf -inf LIMIT -9223372036854775808 1"), none);
   }
 }

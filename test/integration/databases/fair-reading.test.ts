@@ -1,4 +1,5 @@
 /** While databases have limits, each gets an equal share of an iteration's input. */
+import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { clientInDatabase } from '../../support/dbstats.js';
 import { startKvasir } from '../../support/kvasir.js';
@@ -24,6 +25,12 @@ async function start(...options: string[]) {
   return { server, noisy, quiet: await clientInDatabase(server, 2) };
 }
 
+/** The signal takes effect later, and the server could read a part of the input first. */
+async function freeze(pid: number): Promise<void> {
+  process.kill(pid, 'SIGSTOP');
+  await expect.poll(() => readFileSync(`/proc/${pid}/status`, 'latin1')).toMatch(/State:\s+T/);
+}
+
 async function repliesOf(client: RespClient, count: number): Promise<number[]> {
   const replies: number[] = [];
   while (replies.length < count) replies.push((await client.readReply()) as number);
@@ -33,7 +40,7 @@ async function repliesOf(client: RespClient, count: number): Promise<number[]> {
 /** Returns how many of the flood's commands ran before a request that arrived after all of them. */
 async function commandsAheadOfQuietClient(...options: string[]): Promise<number> {
   const { server, noisy, quiet } = await start(...options);
-  process.kill(server.pid, 'SIGSTOP');
+  await freeze(server.pid);
   for (const client of noisy) client.write(PIPELINE);
   const ahead = quiet.pipeline([
     ['SELECT', 1],
@@ -55,7 +62,7 @@ test("a database does not wait for a neighbour's slow command after each read", 
   const { server, noisy, quiet } = await start();
   const slow = "for i = 1, 5e6 do end redis.call('SELECT', 1) return redis.call('INCR', 'rounds')";
   const read = 'x'.repeat(32 * 1024);
-  process.kill(server.pid, 'SIGSTOP');
+  await freeze(server.pid);
   void quiet.pipeline(Array(CONNECTIONS).fill(['EVAL', slow, 0, read])).catch(() => {});
   const replies = noisy.map((client) =>
     client.pipeline([
@@ -83,7 +90,7 @@ test.each([
   const ROUNDS = 4;
   const { server, noisy } = await start(...options);
   await Promise.all(noisy.map((client) => client.send('PING')));
-  process.kill(server.pid, 'SIGSTOP');
+  await freeze(server.pid);
   for (const client of noisy) client.write(Buffer.concat(Array(ROUNDS).fill(PIPELINE)));
   await new Promise(setImmediate);
   process.kill(server.pid, 'SIGCONT');
@@ -100,7 +107,7 @@ test.each([
 ])('waiting input of %s survives the end of the limits, and of other connections', async (_, options) => {
   const { server, noisy, quiet } = await start(...options);
   const ids = await Promise.all(noisy.map((client) => client.send('CLIENT', 'ID')));
-  process.kill(server.pid, 'SIGSTOP');
+  await freeze(server.pid);
   for (const client of noisy) client.write(PIPELINE);
   const changes = quiet.pipeline([
     ...ids.slice(0, 5).map((id) => ['CLIENT', 'KILL', 'ID', id as number]),

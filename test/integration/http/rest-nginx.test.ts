@@ -32,7 +32,7 @@ test.skipIf(!existsSync(NGINX))('large requests and events pass, and protected m
   const send = restClient({ url, token: 'secret' });
   await expect
     .poll(() => send('/ping', undefined, tls))
-    .toEqual([403, { error: expect.stringContaining('DENIED') }]);
+    .toEqual([401, { error: expect.stringContaining('needs a password') }]);
 
   await server.call('CONFIG', 'SET', 'requirepass', 'secret');
   expect(await send('/set/a%2Fb', 'x'.repeat(2e6), tls)).toEqual([200, { result: 'OK' }]);
