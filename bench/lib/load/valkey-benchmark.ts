@@ -27,8 +27,10 @@ export function parseBenchmarkOutput(text: string): {
 } {
   const done = /(\d+) requests completed in ([\d.]+) seconds/.exec(text);
   const rps = /throughput summary: ([\d.]+) requests per second/.exec(text);
-  const summary = /avg\s+min\s+p50\s+p95\s+p99\s+max\s+([\d.\s]+)/.exec(text);
-  const [, , p50, , p99, max] = (summary?.[1] ?? '').trim().split(/\s+/).map(Number);
+  // Valkey 9.2 adds the column p99.9.
+  const summary = /avg\s+min\s+p50\s+p95\s+p99\s+(?:p99\.9\s+)?max\s+([\d.\s]+)/.exec(text);
+  const [, , p50, , p99, ...tail] = (summary?.[1] ?? '').trim().split(/\s+/).map(Number);
+  const max = tail.at(-1);
   const steps = [...text.matchAll(/^([\d.]+)% <= ([\d.]+) milliseconds/gm)].map((m) => [
     Number(m[1]),
     Number(m[2]),
