@@ -420,6 +420,9 @@ describe('valkey-benchmark', () => {
     expect(figures.requests).toBe(100_000);
     expect(figures.throughput).toBe(588_235.31);
     expect([figures.p50Us, figures.p99Us, figures.p999Us, figures.maxUs]).toEqual([1191, 1735, 3159, 3551]);
+    const withTail = text.replace(/max(\n.*) 3\.551$/, 'p99.9 max$1 3.159 3.551');
+    expect(withTail).not.toBe(text);
+    expect(parseBenchmarkOutput(withTail)).toEqual(figures);
     expect(() => parseBenchmarkOutput('')).toThrow('not understood');
   });
 });
