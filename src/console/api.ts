@@ -9,6 +9,9 @@ const UNKNOWN_OUTCOME = 'The command may or may not take effect. Check before yo
 /** Dispatched on `window` when the user has signed in or out. */
 export const USER_CHANGED = 'kvasir-user-changed';
 
+/** Dispatched on `window` when a write has ended, with any outcome. */
+export const WRITE_ENDED = 'kvasir-write-ended';
+
 export class ApiError extends Error {
   /** @param status 0 if there was no response. */
   constructor(
@@ -63,6 +66,8 @@ export async function call<Name extends keyof Api>(
     const revoked = (error as ApiError).status === 401 && name !== 'session';
     if (revoked && authorization === sessionStorage.getItem(STORAGE_KEY)) signOut();
     throw error;
+  } finally {
+    if (!READING.has(name)) dispatchEvent(new Event(WRITE_ENDED));
   }
 }
 

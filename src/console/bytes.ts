@@ -8,6 +8,11 @@ export function encodeUtf8(text: string): Bytes {
   return Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join('');
 }
 
+/** The inverse of encodeUtf8(), for bytes that may not be text because they come from a URL. */
+export function asTyped(bytes: Bytes): string {
+  return decodeUtf8(bytes) ?? printable(bytes, '\\');
+}
+
 function unescapeByte(sequence: string, hexDigits: string | undefined): string | undefined {
   return hexDigits
     ? String.fromCharCode(Number.parseInt(hexDigits, 16))

@@ -1,4 +1,5 @@
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { createContext } from 'preact';
+import { useContext, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ApiError, call } from './api.js';
 
 const RETRY_MS = 2000;
@@ -49,7 +50,7 @@ export function useQuery<T>(
     return () => {
       stopped = true;
     };
-  }, [key, refreshes]);
+  }, [key, refreshes, intervalMs]);
   return { data: current?.data, error: current?.error, refresh: () => setRefreshes((count) => count + 1) };
 }
 
@@ -58,6 +59,21 @@ export function useReadOnlyReason(): string | null {
   const { data } = useQuery(() => call('session', {}), [], SETTINGS_POLL_MS);
   return data === undefined ? '' : data.readOnlyReason;
 }
+
+/** Returns a function that tells whether the component is still on the page. */
+export function useIsMounted(): () => boolean {
+  const isMounted = useRef(true);
+  useLayoutEffect(
+    () => () => {
+      isMounted.current = false;
+    },
+    [],
+  );
+  return () => isMounted.current;
+}
+
+/** Reports the error of an action whose dialog or screen the user has left, for example with the browser's Back. */
+export const LateError = createContext<(error: ApiError) => void>(() => {});
 
 export interface Action {
   readonly run: (task: () => Promise<void>) => void;
@@ -71,13 +87,15 @@ export function useAction(): Action {
   const [error, setError] = useState<ApiError>();
   // `busy` changes only with the next render.
   const isRunning = useRef(false);
+  const isMounted = useIsMounted();
+  const reportLate = useContext(LateError);
   const run = (task: () => Promise<void>): void => {
     if (isRunning.current) return;
     isRunning.current = true;
     setBusy(true);
     setError(undefined);
     task()
-      .catch((caught) => setError(toApiError(caught)))
+      .catch((caught) => (isMounted() ? setError : reportLate)(toApiError(caught)))
       .finally(() => {
         isRunning.current = false;
         setBusy(false);

@@ -2,20 +2,23 @@
 
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { SessionInfo } from '../http/api/contract.js';
-import { call, hasCredentials, signOut } from './api.js';
+import type { Health, SessionInfo } from '../http/api/contract.js';
+import { type ApiError, call, hasCredentials, signOut } from './api.js';
 import { printable } from './bytes.js';
 import { ClientsScreen } from './clients/clients.js';
 import { CommandLogScreen } from './clients/command-log.js';
+import type { Filter } from './clients/filters.js';
 import { NodePicker } from './cluster/node-picker.js';
 import { ClusterScreen } from './cluster/screen.js';
-import { CommandScreen, type Entry } from './command/screen.js';
+import { useRunner } from './command/runner.js';
+import { CommandScreen } from './command/screen.js';
 import { Button } from './components/controls.js';
 import { Badge, Notice } from './components/feedback.js';
 import { Brand } from './components/layout.js';
 import { DatabasesScreen } from './databases/screen.js';
-import { MemberPicker, useMembers } from './group/members.js';
-import { useQuery, useWindowEvent } from './hooks.js';
+import { MemberPicker } from './group/members.js';
+import { useClusterStatus, useGroupStatus } from './health.js';
+import { LateError, useQuery, useWindowEvent } from './hooks.js';
 import { KeysScreen } from './keys/screen.js';
 import { MemoryScreen } from './memory/screen.js';
 import { addSample, type History } from './overview/history.js';
@@ -43,15 +46,18 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
     (name) => session.clustered || name !== 'cluster',
   );
   const screen = names.find((name) => location.hash.split('?')[0] === `#${name}`) ?? 'overview';
-  const selection = parseSelection(location.hash);
   // A URL that names only a screen keeps the database.
   const lastDb = useRef(0);
-  if (location.hash.includes('?')) lastDb.current = selection.db;
+  if (location.hash.includes('?')) lastDb.current = parseSelection(location.hash).db;
   const db = lastDb.current;
+  const selection = { ...parseSelection(location.hash), db };
   const [picked, setPicked] = useState('');
-  const members = useMembers();
+  const group = useGroupStatus();
+  const members = group.data?.nodes ?? [];
   const node = picked || (members.find(({ isServingPrimary }) => isServingPrimary)?.id ?? '');
-  const [entries, setEntries] = useState<readonly Entry[]>([]);
+  const runner = useRunner(node, db);
+  const [clientFilters, setClientFilters] = useState<Filter[]>([]);
+  const [lateError, setLateError] = useState<ApiError>();
   // Polled on every screen, so that the charts have no gaps.
   const history = useQuery<History>(
     async (previous) =>
@@ -69,8 +75,14 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
   );
   const { error } = needsHeartbeat ? heartbeat : history;
   const offline = error?.status === 0 || error?.status === 502;
+  // Polling for a user who may not run INFO would fill ACL LOG.
+  const isJudged = session.clustered && (screen === 'cluster' || history.error?.status !== 403);
+  const isShown = screen === 'cluster' || screen === 'overview';
+  const cluster = useClusterStatus(!isJudged ? 'off' : isShown ? 'shown' : 'background');
+  const health: Health | undefined = cluster.data ?? group.data;
+  const viewed = health?.nodes.find(({ id, myself }) => (node === '' ? myself : id === node));
   const picker = session.clustered ? (
-    <NodePicker node={node} onChange={setPicked} />
+    <NodePicker node={node} judged={cluster.data?.nodes} onChange={setPicked} />
   ) : (
     members.length > 0 && <MemberPicker members={members} picked={picked} onChange={setPicked} />
   );
@@ -78,7 +90,7 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
     document.title = `${SCREENS[screen]} · ${session.address} · Kvasir`;
   }, [screen]);
   return (
-    <>
+    <LateError value={setLateError}>
       <header class="top">
         <Brand />
         <nav>
@@ -104,20 +116,40 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
       </header>
       <main class="stack">
         {offline && <Notice tone="bad">Connection lost. Reconnecting…</Notice>}
+        {health?.outage && <Notice tone="bad">{health.outage}</Notice>}
+        {lateError && (
+          <Notice tone="warn">
+            An action that you have left has ended with this message: {lateError.message}
+            <button type="button" class="link" onClick={() => setLateError(undefined)}>
+              Dismiss
+            </button>
+          </Notice>
+        )}
+        {runner.question && screen !== 'command' && (
+          <Notice tone="warn">A command waits for your confirmation under Run.</Notice>
+        )}
         <div class={offline ? 'stack offline' : 'stack'}>
-          {screen === 'overview' && <OverviewScreen history={history} members={members} picker={picker} />}
-          {screen === 'cluster' && <ClusterScreen />}
-          {screen === 'databases' && <DatabasesScreen clustered={session.clustered} />}
-          {screen === 'keys' && <KeysScreen db={db} selected={selection.key} />}
-          {screen === 'search' && <SearchScreen db={db} />}
-          {screen === 'memory' && <MemoryScreen db={db} clustered={session.clustered} />}
-          {screen === 'command' && (
-            <CommandScreen node={node} picker={picker} db={db} entries={entries} onChange={setEntries} />
+          {screen === 'overview' && (
+            <OverviewScreen
+              history={history}
+              viewed={viewed}
+              cluster={cluster.error ? undefined : cluster.data}
+              group={group.data}
+              picker={picker}
+            />
           )}
-          {screen === 'clients' && <ClientsScreen node={node} picker={picker} />}
+          {screen === 'cluster' && <ClusterScreen status={cluster} />}
+          {screen === 'databases' && <DatabasesScreen clustered={session.clustered} />}
+          {screen === 'keys' && <KeysScreen selection={selection} />}
+          {screen === 'search' && <SearchScreen selection={selection} />}
+          {screen === 'memory' && <MemoryScreen db={db} clustered={session.clustered} />}
+          {screen === 'command' && <CommandScreen picker={picker} db={db} runner={runner} />}
+          {screen === 'clients' && (
+            <ClientsScreen node={node} picker={picker} filters={clientFilters} onFilter={setClientFilters} />
+          )}
           {screen === 'log' && <CommandLogScreen node={node} picker={picker} />}
         </div>
       </main>
-    </>
+    </LateError>
   );
 }

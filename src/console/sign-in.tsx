@@ -29,7 +29,11 @@ export function SignIn({ onCancel }: { onCancel?: () => void }): VNode {
         <Button primary disabled={busy}>
           Sign in
         </Button>
-        {onCancel && <Button onClick={onCancel}>Cancel</Button>}
+        {onCancel && (
+          <Button disabled={busy} onClick={onCancel}>
+            Cancel
+          </Button>
+        )}
       </Form>
     </main>
   );

@@ -1,5 +1,5 @@
 /** The console in Chromium. */
-import { type Browser, chromium } from 'playwright-core';
+import { type Browser, chromium, type Page } from 'playwright-core';
 import { expect, onTestFinished } from 'vitest';
 import { findOnPath } from './http.js';
 import { WAIT_MS } from './timeouts.js';
@@ -9,6 +9,13 @@ const executablePath = process.env.CHROMIUM ?? findOnPath('chromium');
 export const hasBrowser = Boolean(executablePath);
 export const launchBrowser = () =>
   chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] });
+
+/** Holds the requests to an endpoint until the returned function is called. */
+export async function hold(page: Page, endpoint: string): Promise<() => void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  await page.route(`**/api/${endpoint}`, (route) => promise.then(() => route.fallback()));
+  return resolve;
+}
 
 /** Opens a tab that must end without script errors, dialogs, policy violations or requests for other resources. */
 export async function openConsole(browser: Browser, port: number) {

@@ -3,6 +3,7 @@ import { encodeUtf8, parsePattern, printable, startOf } from '../../src/console/
 import { parseRanges } from '../../src/console/cluster/slots.js';
 import { compactJson, indentJson } from '../../src/console/json.js';
 import { fromDraft, openDraft, toDraft } from '../../src/console/keys/draft.js';
+import { shortenNames } from '../../src/console/long-names.js';
 import { groupByPrefix, weigh } from '../../src/console/memory/estimate.js';
 import { addSample } from '../../src/console/overview/history.js';
 import { formatSelection, parseSelection } from '../../src/console/selection.js';
@@ -37,6 +38,16 @@ test.each([
   ['#keys?db=-1&key=a', null],
 ])('the typed URL %s', (fragment, key) => {
   expect(parseSelection(fragment)).toEqual({ db: 0, key });
+});
+
+test('shortened names differ, and keep their characters whole', () => {
+  const filler = 'é€😀'.repeat(40);
+  const names = [...'abc'].flatMap((first) =>
+    ['', 'x', 'é', 'è'].map((second) => encodeUtf8([filler, first, filler, second, filler].join(''))),
+  );
+  const texts = [...shortenNames(names).values()].map((pieces) => printable(pieces.join('|')));
+  expect(new Set(texts).size).toBe(names.length);
+  for (const text of texts) expect(text).toMatch(/^[^\\]{1,100}$/u);
 });
 
 test('slot ranges', () => {

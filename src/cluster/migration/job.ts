@@ -79,6 +79,9 @@ const ACK_PERIOD = 1000;
 
 export const MOVE_CLOSED = 'The controller cancelled the handover: one side has failed over, or has aborted';
 
+/** What the source tells the target after CLUSTER CANCELSLOTMIGRATIONS. */
+export const CANCELLED_REASON = 'Migration was cancelled';
+
 const ENDS: ReadonlySet<JobState> = new Set<JobState>(['success', 'failed', 'cancelled']);
 
 /** Encodes a CLUSTER SYNCSLOTS command. */
@@ -220,7 +223,7 @@ export abstract class Job {
   /** Tells the other node that the job is being aborted, with the cause if that lies on this node. */
   protected sendAbort(state: EndState, message: string): void {
     const cause = message.startsWith('Connection lost') ? this.closeReason : message;
-    this.world.sendAbort(this.peer, this.name, state === 'cancelled' ? 'Migration was cancelled' : cause);
+    this.world.sendAbort(this.peer, this.name, state === 'cancelled' ? CANCELLED_REASON : cause);
   }
 
   /** Handles the other node's abort message, which may arrive before or after the connection closes. */

@@ -1,5 +1,4 @@
 import type { ComponentChildren, VNode } from 'preact';
-import { useState } from 'preact/hooks';
 import type { Fields } from '../../base/info-text.js';
 import type { NodeId } from '../../http/api/contract.js';
 import { call } from '../api.js';
@@ -9,7 +8,7 @@ import { Heading } from '../components/layout.js';
 import { type Column, Table } from '../components/table.js';
 import { formatBytes, formatCount, formatSeconds, MISSING, plural } from '../format.js';
 import { useQuery } from '../hooks.js';
-import { type Filter, Filters, filterArguments } from './filters.js';
+import { type Filter, Filters, filterInput } from './filters.js';
 
 const POLL_MS = 5000;
 
@@ -41,21 +40,24 @@ const COLUMNS: Column<Fields>[] = [
   { title: 'Memory', kind: 'number', cell: (client) => formatBytes(Number(client['tot-mem'])) },
 ];
 
-export function ClientsScreen({ node, picker }: { node: NodeId; picker: ComponentChildren }): VNode {
-  const [filters, setFilters] = useState<Filter[]>([]);
-  const list = useQuery(
-    () => call('clients', { node, filters: filters.flatMap(filterArguments) }),
-    [node, filters],
-    POLL_MS,
-  );
-  const { data } = list;
+interface ClientsScreenProps {
+  node: NodeId;
+  picker: ComponentChildren;
+  /** Stored outside the component, so that they are kept while the user visits another screen. */
+  filters: readonly Filter[];
+  onFilter: (filters: Filter[]) => void;
+}
+
+export function ClientsScreen({ node, picker, filters, onFilter }: ClientsScreenProps): VNode {
+  const list = useQuery(() => call('clients', { node, ...filterInput(filters) }), [node, filters], POLL_MS);
+  const data = list.error ? undefined : list.data;
   const cut = data && data.clients.length < data.total ? `The first ${data.clients.length} of ` : '';
   return (
     <>
       <Heading title="Clients" detail={data && cut + plural(data.total, 'connection')}>
         {picker}
       </Heading>
-      <Filters filters={filters} onChange={setFilters} />
+      <Filters filters={filters} onChange={onFilter} />
       <div class="card stack">
         <Loaded query={list}>
           {({ clients }) =>

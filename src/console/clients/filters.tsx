@@ -1,7 +1,7 @@
 /** Builds the filter arguments of CLIENT LIST. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Bytes } from '../../http/api/contract.js';
+import type { Bytes, InputOf } from '../../http/api/contract.js';
 import { encodeUtf8 } from '../bytes.js';
 import { Button, Form, Select } from '../components/controls.js';
 
@@ -33,9 +33,17 @@ export interface Filter {
   readonly value: string;
 }
 
-export function filterArguments({ name, operator, value }: Filter): Bytes[] {
-  const values = name === 'ID' ? value.split(/[\s,]+/) : [value];
-  return [operator === 'is not' ? `NOT-${name}` : name, ...values.map(encodeUtf8)];
+function argumentsOf({ name, value }: Filter): Bytes[] {
+  return [name, ...(name === 'ID' ? value.split(/[\s,]+/) : [value]).map(encodeUtf8)];
+}
+
+const excludes = ({ operator }: Pick<Filter, 'operator'>): boolean => operator === 'is not';
+
+export function filterInput(filters: readonly Filter[]): Omit<InputOf<'clients'>, 'node'> {
+  return {
+    filters: filters.filter((filter) => !excludes(filter)).flatMap(argumentsOf),
+    excluded: filters.filter(excludes).map((filter) => ({ filter: argumentsOf(filter) })),
+  };
 }
 
 export function Filters({
@@ -48,21 +56,29 @@ export function Filters({
   const [name, setName] = useState<FilterName>('NAME');
   const [value, setValue] = useState('');
   const operators = name === 'IDLE' || name === 'MAXAGE' ? ['is at least'] : ['is', 'is not'];
-  const add = (operator: string): void => {
-    // CLIENT LIST accepts each filter only once, so a new value replaces the old one.
-    const others = filters.filter((filter) => filter.name !== name || filter.operator !== operator);
-    onChange([...others, { name, operator, value: value.trim() }]);
+  const [chosen, setChosen] = useState('is');
+  const operator = operators.includes(chosen) ? chosen : operators[0]!;
+  // A client has one name, so a second "is" takes the place of the first. Exclusions add up.
+  const replaced = filters.find(
+    (filter) =>
+      filter.name === name &&
+      filter.operator === operator &&
+      (!excludes(filter) || filter.value === value.trim()),
+  );
+  const add = (): void => {
+    onChange([...filters.filter((filter) => filter !== replaced), { name, operator, value: value.trim() }]);
     setValue('');
   };
   return (
     <>
-      <Form class="row" onSubmit={(field) => add(field('operator'))}>
+      <Form class="row" onSubmit={add}>
         <Select label="Filter" options={LABELS} value={name} onChange={setName} />
-        <select name="operator" aria-label="Operator">
-          {operators.map((operator) => (
-            <option key={operator}>{operator}</option>
-          ))}
-        </select>
+        <Select<string>
+          label="Operator"
+          options={Object.fromEntries(operators.map((one) => [one, one]))}
+          value={operator}
+          onChange={setChosen}
+        />
         <input
           class="grow"
           aria-label="Value"
@@ -72,13 +88,13 @@ export function Filters({
           value={value}
           onInput={(event) => setValue(event.currentTarget.value)}
         />
-        <Button primary>Add filter</Button>
+        <Button primary>{replaced ? 'Replace filter' : 'Add filter'}</Button>
       </Form>
       {filters.length > 0 && (
         <div class="row">
           {filters.map((filter) => (
             <button
-              key={filter.name + filter.operator}
+              key={filter.name + filter.operator + filter.value}
               type="button"
               class="badge info"
               title="Remove this filter"

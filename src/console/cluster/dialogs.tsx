@@ -28,7 +28,7 @@ interface PlanDialogProps extends DialogProps {
 }
 
 function workingPrimaries(nodes: readonly ShardNode[]): ShardNode[] {
-  return primariesOf(nodes).filter(({ problem }) => problem?.label !== 'failed');
+  return primariesOf(nodes).filter(({ problem }) => !problem?.isDown);
 }
 
 function PlanDialog({ title, plan, nodes, keysBySlot, onClose, children }: PlanDialogProps): VNode {
@@ -36,20 +36,28 @@ function PlanDialog({ title, plan, nodes, keysBySlot, onClose, children }: PlanD
   const { run, busy, error } = useAction();
   const total = countSlots(moves?.flatMap(({ slots }) => slots) ?? []);
   const start = (): void => run(() => call('migrate', { moves: moves! }).then(onClose));
+  const preview = async (field: ReadField): Promise<void> => {
+    setMoves(undefined);
+    setMoves(await plan(field));
+  };
+  const isStarting = busy && moves !== undefined;
   return (
-    <Dialog title={title} onClose={onClose}>
-      <Form
-        class="stack"
-        onInput={() => setMoves(undefined)}
-        onSubmit={(field) => run(async () => setMoves(await plan(field)))}
-      >
+    <Dialog title={title} busy={isStarting} onClose={onClose}>
+      <Form class="stack" onInput={() => setMoves(undefined)} onSubmit={(field) => run(() => preview(field))}>
         <fieldset class="stack" disabled={busy}>
           {children}
         </fieldset>
         {moves && <Preview nodes={nodes} moves={moves} keysBySlot={keysBySlot} />}
         <ErrorNotice error={error} />
         <div class="row end">
-          <Button onClick={onClose}>Close</Button>
+          {isStarting && (
+            <span class="muted" role="status">
+              Starting the moves…
+            </span>
+          )}
+          <Button disabled={isStarting} onClick={onClose}>
+            Close
+          </Button>
           <Button primary={total === 0} disabled={busy}>
             Preview
           </Button>

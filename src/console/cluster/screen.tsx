@@ -1,36 +1,18 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { ClusterStatus, ControllerStatus, SlotRange } from '../../http/api/contract.js';
-import { call } from '../api.js';
 import { Button } from '../components/controls.js';
 import { DifferencesCard } from '../components/differences.js';
 import { Loaded, Notice } from '../components/feedback.js';
 import { Heading } from '../components/layout.js';
-import { formatCount, plural } from '../format.js';
-import { useQuery, useReadOnlyReason } from '../hooks.js';
+import { plural } from '../format.js';
+import { type Query, useReadOnlyReason } from '../hooks.js';
 import { MoveDialog, RebalanceDialog } from './dialogs.js';
 import { useSlotLoad } from './load.js';
 import { FailedMoves, Migrations } from './migrations.js';
 import { hasDurableMode, Shards } from './shards.js';
 import { SlotMap } from './slot-map.js';
-import { countSlots, orderByShard, primariesOf, type ShardNode, SLOTS } from './slots.js';
-
-const POLL_MS = 2000;
-
-function DownNotice({ nodes }: { nodes: readonly ShardNode[] }): VNode {
-  const unassigned = SLOTS - countSlots(nodes.flatMap(({ slots }) => slots));
-  if (unassigned === SLOTS)
-    return (
-      <Notice tone="warn">
-        No slots are assigned yet. Form the cluster with <code>kvasir cluster create</code>.
-      </Notice>
-    );
-  return (
-    <Notice tone="bad">
-      The cluster is down. {unassigned > 0 && `Slots without an owner: ${formatCount(unassigned)}.`}
-    </Notice>
-  );
-}
+import { orderByShard, primariesOf, type ShardNode } from './slots.js';
 
 function DurableNotice({ nodes }: { nodes: readonly ShardNode[] }): VNode | null {
   const weak = nodes.filter(({ durable }) => durable !== null && durable.mode !== 'in-force');
@@ -60,12 +42,7 @@ function ControllerNotice({ voters, leader }: ControllerStatus): VNode | null {
   ) : null;
 }
 
-export function ClusterScreen(): VNode {
-  const status = useQuery<ClusterStatus>(
-    (previous) => call('cluster', { migrations: previous?.migrations !== null }),
-    [],
-    POLL_MS,
-  );
+export function ClusterScreen({ status }: { status: Query<ClusterStatus> }): VNode {
   const load = useSlotLoad();
   const [selection, setSelection] = useState<SlotRange | null>(null);
   const [dialog, setDialog] = useState<'move' | 'rebalance' | null>(null);
@@ -106,9 +83,8 @@ export function ClusterScreen(): VNode {
         </Button>
       </Heading>
       <Loaded query={status}>
-        {({ ok, migrations, controller }) => (
+        {({ migrations, controller }) => (
           <>
-            {!ok && <DownNotice nodes={nodes} />}
             {controller && <ControllerNotice {...controller} />}
             <DurableNotice nodes={nodes} />
             <FailedMoves nodes={nodes} jobs={migrations ?? []} />
@@ -121,7 +97,7 @@ export function ClusterScreen(): VNode {
             />
             {migrationList('Migrations in progress', true)}
             <Shards nodes={nodes} controller={controller} />
-            {nodes.length > 1 && <DifferencesCard />}
+            {nodes.length > 1 && <DifferencesCard nodes={nodes} />}
             {migrationList('Recent migrations', false)}
             {readOnlyReason && <p class="muted">{readOnlyReason}</p>}
             {migrations === null && <p class="muted">Listing migrations needs CLUSTER GETSLOTMIGRATIONS.</p>}

@@ -6,7 +6,8 @@ import { Badge } from '../components/feedback.js';
 import { Card, Swatch } from '../components/layout.js';
 import { type Column, Table } from '../components/table.js';
 import { formatBytes, formatCount, formatMicros } from '../format.js';
-import { countSlots, formatRanges, isDown, isFormerPrimary, type ShardNode } from './slots.js';
+import { NodeState } from '../health.js';
+import { countSlots, formatRanges, type ShardNode } from './slots.js';
 
 export function NodeName({ nodes, id }: { nodes: readonly ShardNode[]; id: NodeId }): VNode {
   const node = nodes.find((candidate) => candidate.id === id);
@@ -16,20 +17,6 @@ export function NodeName({ nodes, id }: { nodes: readonly ShardNode[]; id: NodeI
       {node?.name ?? id.slice(0, 8)}
     </span>
   );
-}
-
-function Health({ problem }: ShardNode): VNode {
-  if (problem === null) return <Badge tone="good">online</Badge>;
-  return (
-    <span title={problem.detail}>
-      <Badge tone={isDown(problem) ? 'bad' : 'warn'}>{problem.label}</Badge>
-    </span>
-  );
-}
-
-function roleOf(node: ShardNode): string {
-  if (isFormerPrimary(node)) return 'former primary';
-  return node.primaryId === null ? 'primary' : 'replica';
 }
 
 export const hasDurableMode = ({ durable }: ShardNode): boolean => durable !== null && durable.mode !== 'off';
@@ -79,8 +66,8 @@ export function Shards({
           </span>
         ),
     },
-    { title: 'Role', minor: true, cell: roleOf },
-    { title: 'State', cell: (node) => <Health {...node} /> },
+    { title: 'Role', minor: true, cell: ({ role }) => role },
+    { title: 'State', cell: ({ problem }) => <NodeState problem={problem} healthy="online" /> },
     { title: 'Ranges', kind: 'data', minor: true, cell: ({ slots }) => formatRanges(slots) },
     {
       title: 'Slots',

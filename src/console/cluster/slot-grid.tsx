@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { SlotRange } from '../../http/api/contract.js';
+import { ALERT_COLOR } from '../colors.js';
 import { useWidth } from '../hooks.js';
 import { SLOTS } from './slots.js';
 
@@ -26,8 +27,9 @@ function draw(canvas: HTMLCanvasElement, { colors, targets, load, selection }: S
     const x = slot % canvas.width;
     const y = Math.floor(slot / canvas.width);
     const target = (x + y) % 6 < 3 ? targets.get(slot) : undefined;
+    const isShaded = load !== undefined && !target && colors[slot] !== ALERT_COLOR;
     // The square root keeps ordinary slots distinguishable beside one very hot slot.
-    const strength = load === undefined || target ? 1 : Math.sqrt(load[slot]! / peak);
+    const strength = isShaded ? Math.sqrt(load[slot]! / peak) : 1;
     const dimmed = selection !== null && (slot < selection[0] || slot > selection[1]);
     context.globalAlpha = (MIN_OPACITY + (1 - MIN_OPACITY) * strength) * (dimmed ? 0.3 : 1);
     context.fillStyle = target ?? colors[slot]!;

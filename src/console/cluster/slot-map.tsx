@@ -23,6 +23,7 @@ interface SlotMapProps {
 }
 
 function describeSlot(slot: number, owner: ShardNode | undefined, load: Load | undefined): string {
+  if (owner?.problem?.isDown) return `Slot ${slot} · ${owner.name} · down`;
   return [
     `Slot ${slot}`,
     owner?.name ?? 'unassigned',
@@ -52,9 +53,7 @@ export function SlotMap({ nodes, migrations, load, selection, onSelect }: SlotMa
       const color = nodes.find(({ id }) => id === to)?.color ?? AXIS_COLOR;
       for (const slot of listSlots(slots)) targets.set(slot, color);
     }
-    const colors = owners.map((owner) =>
-      owner && owner.problem?.label !== 'failed' ? owner.color : ALERT_COLOR,
-    );
+    const colors = owners.map((owner) => owner?.color ?? ALERT_COLOR);
     return { owners, colors, targets };
   }, [nodes, migrations]);
 
@@ -89,7 +88,7 @@ export function SlotMap({ nodes, migrations, load, selection, onSelect }: SlotMa
           {colors.includes(ALERT_COLOR) && (
             <span>
               <Swatch color={ALERT_COLOR} />
-              not served
+              down or unassigned
             </span>
           )}
           {targets.size > 0 && (

@@ -1,6 +1,6 @@
 /** Slot ranges as text, and nodes grouped into shards. */
 import type { ClusterNode, NodeId, NodeStatus, SlotRange } from '../../http/api/contract.js';
-import { AXIS_COLOR, seriesColor } from '../colors.js';
+import { ALERT_COLOR, AXIS_COLOR, seriesColor } from '../colors.js';
 
 export const SLOTS = 16_384;
 const SHOWN_RANGES = 4;
@@ -29,22 +29,21 @@ export function parseRanges(text: string): SlotRange[] {
   });
 }
 
-export function byName(a: ClusterNode, b: ClusterNode): number {
+export function byName(a: { name: string }, b: { name: string }): number {
   return a.name.localeCompare(b.name, 'en', { numeric: true });
 }
 
 export interface ShardNode extends NodeStatus {
-  /** The colour of the node's shard. */
+  /** The colour of the node's shard, unless the node is down. */
   readonly color: string;
 }
 
-/** A primary that is down and has no slots, as after a failover. It is no shard. */
-export function isFormerPrimary({ primaryId, slots, problem }: NodeStatus): boolean {
-  return primaryId === null && slots.length === 0 && isDown(problem);
-}
+/** As after a failover. It is no shard. */
+const isFormerPrimary = ({ role }: NodeStatus): boolean => role === 'former primary';
 
-export function isDown(problem: NodeStatus['problem']): boolean {
-  return problem?.label === 'failed' || problem?.label === 'unreachable';
+function colorOf(node: NodeStatus, shard: number): string {
+  if (isFormerPrimary(node)) return AXIS_COLOR;
+  return node.problem?.isDown ? ALERT_COLOR : seriesColor(shard);
 }
 
 /** Each primary followed by its replicas. The order is by address, so colours stay when slots move. */
@@ -57,12 +56,10 @@ export function orderByShard(nodes: readonly NodeStatus[]): ShardNode[] {
       byName(a, b),
   );
   return [...new Set(sorted.map(shardOf))].flatMap((shard, i) =>
-    sorted
-      .filter((node) => shardOf(node) === shard)
-      .map((node) => ({ ...node, color: isFormerPrimary(node) ? AXIS_COLOR : seriesColor(i) })),
+    sorted.filter((node) => shardOf(node) === shard).map((node) => ({ ...node, color: colorOf(node, i) })),
   );
 }
 
 export function primariesOf(nodes: readonly ShardNode[]): ShardNode[] {
-  return nodes.filter((node) => node.primaryId === null && !isFormerPrimary(node));
+  return nodes.filter(({ role }) => role === 'primary');
 }

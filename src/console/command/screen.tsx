@@ -1,70 +1,23 @@
-/**
- * The screen that runs typed commands, one at a time. The server decides which commands need a confirmation.
- */
+/** The screen that runs typed commands. */
 import type { ComponentChildren, VNode } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { splitWords } from '../../config/quoting.js';
-import type { Bytes, CommandReply, NodeId } from '../../http/api/contract.js';
-import { type ApiError, call } from '../api.js';
-import { encodeUtf8, formatCommand } from '../bytes.js';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+import { formatCommand } from '../bytes.js';
 import { Button, Form } from '../components/controls.js';
 import { Empty, ErrorNotice, Notice } from '../components/feedback.js';
 import { Dialog, Facts, Heading } from '../components/layout.js';
-import { useAction, useFocus, useReadOnlyReason } from '../hooks.js';
+import { plural } from '../format.js';
+import { useFocus, useReadOnlyReason } from '../hooks.js';
 import { DatabasePicker } from '../keys/database-picker.js';
 import { Reply } from './reply.js';
+import { type Entry, parseLine, type Runner } from './runner.js';
 
-const MAX_ENTRIES = 50;
 const MAX_INPUT_ROWS = 8;
 
-/** A command that was submitted, with its reply or the reason why it has none. */
-export interface Entry {
-  readonly id: number;
-  readonly line: string;
-  readonly where: string;
-  readonly outcome: { readonly reply: CommandReply } | { readonly failure: string };
-}
-
 interface CommandScreenProps {
-  node: NodeId;
   db: number;
   picker: ComponentChildren;
-  /** Stored outside the component, so that they are kept while the user visits another screen. */
-  entries: readonly Entry[];
-  onChange: (update: (before: readonly Entry[]) => readonly Entry[]) => void;
+  runner: Runner;
 }
-
-/** The first of `lines` waits for a confirmation. */
-interface Question {
-  readonly lines: readonly string[];
-  readonly warning: string;
-  readonly node: string | null;
-}
-
-function parseLine(line: string): Bytes[] {
-  if (line.includes('\0')) throw new Error('Write a NUL byte as "\\x00".');
-  const args = splitWords(encodeUtf8(line));
-  if (args === null) throw new Error(`A quote is not closed: ${line.slice(0, 100)}`);
-  return args;
-}
-
-/** Without blank lines and byte-order marks. */
-function linesOf(text: string): string[] {
-  return text
-    .split(/[\r\n]/)
-    .map((line) => line.replace(/^\ufeff/, ''))
-    .filter((line) => line.trim() !== '');
-}
-
-/** @throws Error, so that no line runs if one is invalid. */
-function parseLines(lines: readonly string[]): Bytes[][] {
-  if (lines.length > MAX_ENTRIES)
-    throw new Error(`Run takes up to ${MAX_ENTRIES} lines. Use kvasir cli for more.`);
-  return lines.map(parseLine);
-}
-
-const isError = (reply: CommandReply): boolean =>
-  typeof reply === 'object' && reply !== null && 'error' in reply;
 
 function EntryView({ line, where, outcome }: Entry): VNode {
   return (
@@ -78,49 +31,18 @@ function EntryView({ line, where, outcome }: Entry): VNode {
   );
 }
 
-export function CommandScreen({ node, db, picker, entries, onChange }: CommandScreenProps): VNode {
+export function CommandScreen({ db, picker, runner }: CommandScreenProps): VNode {
   const readOnlyReason = useReadOnlyReason();
-  const [text, setText] = useState('');
-  const [question, setQuestion] = useState<Question>();
-  const { run, busy, error } = useAction();
-  /** How far the arrow keys have gone back in the entries. */
-  const recalled = useRef(0);
+  const { entries, text, setText, running, question, error, submit, answer } = runner;
+  /** How far the arrow keys have gone back in the entries, and the text that they have replaced. */
+  const recalled = useRef({ position: 0, draft: '' });
   const input = useFocus<HTMLTextAreaElement>();
   const output = useRef<HTMLUListElement>(null);
   useLayoutEffect(() => {
     output.current?.lastElementChild?.scrollIntoView({ block: 'nearest' });
+    recalled.current.position = 0;
   }, [entries]);
 
-  // A confirmation applies to the node and the database that it has named.
-  useLayoutEffect(() => setQuestion(undefined), [node, db]);
-
-  const record = (entry: Omit<Entry, 'id'>): void => {
-    onChange((before) => [...before, { ...entry, id: (before.at(-1)?.id ?? 0) + 1 }].slice(-MAX_ENTRIES));
-    // The user may have begun the next command meanwhile.
-    setText((current) => {
-      const [first, ...rest] = linesOf(current);
-      return first === entry.line ? rest.join('\n') : current;
-    });
-    recalled.current = 0;
-  };
-  /** Runs the lines in order, up to the first one that fails or needs a confirmation. */
-  const send = async (lines: readonly string[], answered?: Question): Promise<void> => {
-    const commands = parseLines(lines);
-    setQuestion(undefined);
-    for (const [i, line] of lines.entries()) {
-      const confirmed = i === 0 && answered !== undefined;
-      const confirmedNode = confirmed ? answered.node : null;
-      try {
-        const result = await call('command', { node, db, args: commands[i]!, confirmed, confirmedNode });
-        if ('warning' in result) return setQuestion({ lines: lines.slice(i), ...result });
-        record({ line, where: `${result.node} · db ${db}`, outcome: result });
-        if (isError(result.reply)) return;
-      } catch (failure) {
-        return record({ line, where: '', outcome: { failure: (failure as ApiError).message } });
-      }
-    }
-  };
-  const submit = (): void => run(() => send(linesOf(text)));
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key === 'Enter' && !event.shiftKey && !event.isComposing) {
       event.preventDefault();
@@ -128,14 +50,15 @@ export function CommandScreen({ node, db, picker, entries, onChange }: CommandSc
       return;
     }
     const step = { ArrowUp: 1, ArrowDown: -1 }[event.key];
-    const position = recalled.current + (step ?? 0);
+    const position = recalled.current.position + (step ?? 0);
     if (step === undefined || position < 0 || position > entries.length || text.includes('\n')) return;
     event.preventDefault();
-    recalled.current = position;
-    setText(entries[entries.length - position]?.line ?? '');
+    const draft = recalled.current.position === 0 ? text : recalled.current.draft;
+    recalled.current = { position, draft };
+    setText(entries[entries.length - position]?.line ?? draft);
   };
 
-  if (readOnlyReason) {
+  if (readOnlyReason && entries.length === 0 && text === '' && !running && !question) {
     return (
       <>
         <Heading title="Run a command" />
@@ -164,6 +87,13 @@ export function CommandScreen({ node, db, picker, entries, onChange }: CommandSc
             ))}
           </ul>
         )}
+        {running && (
+          <p class="muted pending">
+            Running in database {running.db}: <code>{running.lines[0]}</code>
+            {running.lines.length > 1 && `, and then ${plural(running.lines.length - 1, 'more line')}`}
+          </p>
+        )}
+        {readOnlyReason && <Notice tone="info">{readOnlyReason}</Notice>}
         <ErrorNotice error={error} />
         <Form class="row" onSubmit={submit}>
           <textarea
@@ -179,19 +109,26 @@ export function CommandScreen({ node, db, picker, entries, onChange }: CommandSc
             onInput={(event) => setText(event.currentTarget.value)}
             onKeyDown={onKeyDown}
           />
-          <Button primary disabled={busy}>
-            {busy ? 'Running…' : 'Run'}
+          <Button primary disabled={running !== undefined}>
+            {running ? 'Running…' : 'Run'}
           </Button>
         </Form>
       </section>
       {question && (
-        <Dialog small title="Run this command?" onClose={() => setQuestion(undefined)}>
+        <Dialog small title="Run this command?" onClose={() => answer(false)}>
           <p class="data subject">{formatCommand(parseLine(question.lines[0]!))}</p>
           <Notice tone="warn">{question.warning}</Notice>
-          <Facts inline facts={{ Node: question.node ?? 'The owner of its keys', Database: db }} />
+          <Facts
+            inline
+            facts={{
+              Node: question.address ?? 'The owner of its keys',
+              Database: question.db,
+              'Lines that follow': question.lines.length > 1 && question.lines.length - 1,
+            }}
+          />
           <div class="row end">
-            <Button onClick={() => setQuestion(undefined)}>Cancel</Button>
-            <Button danger primary onClick={() => run(() => send(question.lines, question))}>
+            <Button onClick={() => answer(false)}>Cancel</Button>
+            <Button danger primary onClick={() => answer(true)}>
               Run command
             </Button>
           </div>

@@ -1,4 +1,5 @@
 import type { ComponentChildren, VNode } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 
 interface ButtonProps {
   /** Without an `onClick`, the button submits its form. */
@@ -43,6 +44,36 @@ export function Form({ onSubmit, ...props }: FormProps): VNode {
     onSubmit((name) => String(data.get(name) ?? ''));
   };
   return <form {...props} onSubmit={submit} />;
+}
+
+interface SearchInputProps {
+  label: string;
+  example: string;
+  /** What was last searched for. A change replaces the typed text. */
+  searched: string;
+  inputRef?: { current: HTMLInputElement | null };
+}
+
+/** Its name in a form is `search`. */
+export function SearchInput({ label, example, searched, inputRef }: SearchInputProps): VNode {
+  const ownRef = useRef<HTMLInputElement>(null);
+  const ref = inputRef ?? ownRef;
+  // A `value` prop would overwrite typing at each render.
+  useLayoutEffect(() => {
+    ref.current!.value = searched;
+  }, [searched]);
+  return (
+    <input
+      class="grow"
+      ref={ref}
+      name="search"
+      type="search"
+      aria-label={label}
+      placeholder={`${label}: ${example}`}
+      autocomplete="off"
+      autocapitalize="none"
+    />
+  );
 }
 
 interface ChoiceProps<T extends string> {

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact';
+import type { NodeHealth } from '../../http/api/contract.js';
 import { call } from '../api.js';
 import { printable } from '../bytes.js';
 import { useQuery } from '../hooks.js';
@@ -6,9 +7,13 @@ import { Button } from './controls.js';
 import { Loaded, Notice } from './feedback.js';
 import { Card } from './layout.js';
 
-/** It does not poll, because a comparison reads the code of every library from every node. */
-export function DifferencesCard(): VNode {
-  const query = useQuery(() => call('differences', {}), []);
+/**
+ * Compares again when a node stops or returns. It does not poll, because a comparison reads the code of every library
+ * from every node.
+ */
+export function DifferencesCard({ nodes }: { nodes: readonly NodeHealth[] }): VNode {
+  const running = nodes.filter(({ problem }) => !problem?.isDown).map(({ id }) => id);
+  const query = useQuery(() => call('differences', {}), running.sort());
   return (
     <Card title="Differences" aside={<Button onClick={query.refresh}>Compare again</Button>}>
       <Loaded query={query}>

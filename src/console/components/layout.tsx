@@ -80,6 +80,7 @@ export function Dialog({
   title,
   small,
   bare,
+  busy,
   onClose,
   children,
 }: {
@@ -87,6 +88,8 @@ export function Dialog({
   small?: boolean;
   /** Omits the card and the heading, because the children render their own. */
   bare?: boolean;
+  /** A write is on its way. Closing could not stop it, so the dialog stays until its outcome is known. */
+  busy?: boolean;
   onClose: () => void;
   children: ComponentChildren;
 }): VNode {
@@ -102,7 +105,9 @@ export function Dialog({
       ref={dialog}
       class={bare ? 'bare' : `card stack${small ? ' small' : ''}`}
       aria-label={title}
-      onClose={onClose}
+      // Not every browser has `closedby`, and a second Escape cannot be cancelled.
+      closedby={busy ? 'none' : 'closerequest'}
+      onClose={busy ? () => dialog.current!.showModal() : onClose}
     >
       {!bare && <h1>{title}</h1>}
       {children}

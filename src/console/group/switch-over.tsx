@@ -2,16 +2,18 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { GroupMember } from '../../http/api/contract.js';
 import { call } from '../api.js';
+import { CancelButton } from '../components/cancel.js';
 import { Button, Form } from '../components/controls.js';
 import { ErrorNotice, Notice } from '../components/feedback.js';
 import { Dialog } from '../components/layout.js';
 import { useAction, useReadOnlyReason } from '../hooks.js';
 
 function SwitchDialog({ targets, onClose }: { targets: readonly GroupMember[]; onClose: () => void }): VNode {
-  const { run, busy, error } = useAction();
+  const action = useAction();
+  const { run, busy, error } = action;
   const readOnlyReason = useReadOnlyReason();
   return (
-    <Dialog small title="Switch over" onClose={onClose}>
+    <Dialog small title="Switch over" busy={busy} onClose={onClose}>
       <Form
         class="stack"
         onSubmit={(field) => run(() => call('switch-over', { to: field('to') }).then(onClose))}
@@ -32,7 +34,7 @@ function SwitchDialog({ targets, onClose }: { targets: readonly GroupMember[]; o
         {readOnlyReason && <Notice tone="info">{readOnlyReason}</Notice>}
         <ErrorNotice error={error} />
         <div class="row end">
-          <Button onClick={onClose}>Close</Button>
+          <CancelButton action={action} onClose={onClose} />
           <Button primary disabled={busy || readOnlyReason !== null}>
             Switch
           </Button>
@@ -45,7 +47,7 @@ function SwitchDialog({ targets, onClose }: { targets: readonly GroupMember[]; o
 export function SwitchOver({ members }: { members: readonly GroupMember[] }): VNode {
   // The open dialog keeps its list, so that polling cannot change the user's choice.
   const [offered, setOffered] = useState<readonly GroupMember[]>();
-  const targets = members.filter(({ canTakeOver }) => canTakeOver);
+  const targets = members.filter(({ canTakeOver, problem }) => canTakeOver && problem === null);
   return (
     <>
       <Button disabled={targets.length === 0} onClick={() => setOffered(targets)}>

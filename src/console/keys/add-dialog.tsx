@@ -3,12 +3,12 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { type Bytes, type CreatableType, MAX_WHOLE_BYTES } from '../../http/api/contract.js';
 import { call } from '../api.js';
-import { encodeUtf8, parseEscapes } from '../bytes.js';
 import { Form, type ReadField, Select } from '../components/controls.js';
 import { Dialog } from '../components/layout.js';
 import { formatBytes } from '../format.js';
 import { useAction } from '../hooks.js';
 import { DialogFooter } from './dialog-footer.js';
+import { EscapesChoice, readTyped } from './typed-text.js';
 
 const TYPES: Record<CreatableType, string> = {
   string: 'String',
@@ -52,20 +52,21 @@ function ElementInputs({ type }: { type: CreatableType }): VNode {
         autocapitalize="none"
         spellcheck={false}
       />
+      <EscapesChoice />
     </>
   );
 }
 
 function readElement(field: ReadField): { label: Bytes; value: string } {
-  const value = encodeUtf8(field('value'));
+  const value = readTyped(field, 'value');
   if (value.length > MAX_WHOLE_BYTES)
     throw new Error(`The console saves values of up to ${formatBytes(MAX_WHOLE_BYTES)}.`);
-  return { label: parseEscapes(field('label')), value: btoa(value) };
+  return { label: readTyped(field, 'label'), value: btoa(value) };
 }
 
 interface AddDialogProps {
   db: number;
-  onClose: () => void;
+  onClose: (mayBeSaved: boolean) => void;
   onSaved: (key: Bytes) => void;
 }
 
@@ -73,12 +74,13 @@ export function AddDialog({ db, onClose, onSaved }: AddDialogProps): VNode {
   const [type, setType] = useState<CreatableType>('string');
   const action = useAction();
   const save = async (field: ReadField): Promise<void> => {
-    const key = parseEscapes(field('key'));
+    const key = readTyped(field, 'key');
     await call('create', { db, key, type, ...readElement(field) });
     onSaved(key);
   };
+  const close = (): void => onClose(action.error?.isOutcomeUnknown ?? false);
   return (
-    <Dialog small title={`Add a key to database ${db}`} onClose={onClose}>
+    <Dialog small title={`Add a key to database ${db}`} busy={action.busy} onClose={close}>
       <Form class="stack" onSubmit={(field) => action.run(() => save(field))}>
         <div class="row">
           <input
@@ -94,7 +96,7 @@ export function AddDialog({ db, onClose, onSaved }: AddDialogProps): VNode {
           <Select label="Type of the key" options={TYPES} value={type} onChange={setType} />
         </div>
         <ElementInputs type={type} />
-        <DialogFooter action={action} label="Create key" onClose={onClose} />
+        <DialogFooter action={action} label="Create key" onClose={close} />
       </Form>
     </Dialog>
   );
@@ -118,6 +120,7 @@ export function AddElementDialog({ db, name, type, onClose, onSaved }: AddElemen
     <Dialog
       small
       title={`Add ${ELEMENT_NOUNS[type]}${type === 'list' ? ' at the end' : ''}`}
+      busy={action.busy}
       onClose={onClose}
     >
       <Form class="stack" onSubmit={(field) => action.run(() => save(field))}>

@@ -1,9 +1,9 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { call } from '../api.js';
+import { call, WRITE_ENDED } from '../api.js';
 import { Select } from '../components/controls.js';
 import { plural } from '../format.js';
-import { useQuery } from '../hooks.js';
+import { useQuery, useWindowEvent } from '../hooks.js';
 import { select } from '../selection.js';
 
 const POLL_MS = 10_000;
@@ -11,12 +11,22 @@ const POLL_MS = 10_000;
 const USUAL_DATABASES = 16;
 const MAX_EMPTY_DATABASES = 1024;
 
-const onChange = (db: number): void => select({ db, key: null });
+interface DatabasePickerProps {
+  db: number;
+  onChange?: (db: number) => void;
+}
 
 /** Chooses the database of all screens. */
-export function DatabasePicker({ db }: { db: number }): VNode {
+export function DatabasePicker({
+  db,
+  onChange = (chosen) => select({ db: chosen, key: null }),
+}: DatabasePickerProps): VNode {
   const { data: count } = useQuery(() => call('database-count', {}), []);
-  const { data = [], error } = useQuery(() => call('databases', {}), [], POLL_MS);
+  const { data = [], error, refresh } = useQuery(() => call('databases', {}), [], POLL_MS);
+  const writes = useWindowEvent(WRITE_ENDED);
+  useEffect(() => {
+    if (writes > 0 && error === undefined) refresh();
+  }, [writes]);
   const input = useRef<HTMLInputElement>(null);
   // The URL can change the database too. A `value` prop would overwrite typing at each render.
   useEffect(() => {
@@ -40,8 +50,10 @@ export function DatabasePicker({ db }: { db: number }): VNode {
   const options: Record<string, string> = { [db]: `Database ${db}` };
   const offered = count === undefined ? 0 : Math.min(count ?? USUAL_DATABASES, MAX_EMPTY_DATABASES);
   for (let empty = 0; empty < offered; empty++) options[empty] = `Database ${empty}`;
-  for (const { db, keys, isProtected } of data)
-    options[db] = `Database ${db} (${plural(keys, 'key')}${isProtected ? ', never evicted' : ''})`;
+  for (const { db, keys, isProtected } of data) {
+    const facts = ` (${plural(keys, 'key')}${isProtected ? ', never evicted' : ''})`;
+    options[db] = `Database ${db}${error ? '' : facts}`;
+  }
   return (
     <Select
       label="Database"

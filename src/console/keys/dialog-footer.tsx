@@ -1,4 +1,5 @@
 import type { ComponentChildren, VNode } from 'preact';
+import { CancelButton } from '../components/cancel.js';
 import { Button } from '../components/controls.js';
 import { ErrorNotice } from '../components/feedback.js';
 import type { Action } from '../hooks.js';
@@ -23,7 +24,7 @@ export function DialogFooter(props: DialogFooterProps): VNode {
     <>
       <ErrorNotice error={action.error} />
       <div class="row end">
-        <Button onClick={onClose}>Cancel</Button>
+        <CancelButton action={action} onClose={onClose} />
         {children}
         <Button
           primary

@@ -7,11 +7,12 @@ import { useState } from 'preact/hooks';
 import { type ElementName, MAX_WHOLE_BYTES, type WholeElement } from '../../http/api/contract.js';
 import { call } from '../api.js';
 import { printable } from '../bytes.js';
+import { CancelButton } from '../components/cancel.js';
 import { Button, Form, Segmented } from '../components/controls.js';
 import { ErrorNotice, Loaded } from '../components/feedback.js';
 import { Dialog, Facts } from '../components/layout.js';
 import { formatBytes } from '../format.js';
-import { useAction, useFocus, useQuery } from '../hooks.js';
+import { type Action, useAction, useFocus, useQuery } from '../hooks.js';
 import { asJsonContainer } from '../json.js';
 import { fromDraft, type Notation, openDraft, toDraft } from './draft.js';
 import { ExcerptText } from './excerpt.js';
@@ -34,13 +35,18 @@ interface EditorProps {
   onSaved: () => void;
 }
 
-function EditForm({ name: chosen, loaded, onClose, onSaved }: EditorProps & { loaded: WholeElement }): VNode {
+interface EditFormProps extends EditorProps {
+  loaded: WholeElement;
+  action: Action;
+}
+
+function EditForm({ name: chosen, loaded, action, onClose, onSaved }: EditFormProps): VNode {
   // From here on, the digest tells whether the element is still the same.
   const { shown, shownDigest, ...name } = chosen;
   const [draft, setDraft] = useState(() => openDraft(loaded.bytes, name.type === 'ReJSON-RL'));
   /** The value that another client has stored meanwhile. Set when the user asks to see it. */
   const [newer, setNewer] = useState<WholeElement>();
-  const { run, busy, error } = useAction();
+  const { run, busy, error } = action;
   const save = async (): Promise<void> => {
     const bytes = fromDraft(draft);
     if (bytes.length > MAX_WHOLE_BYTES)
@@ -52,6 +58,7 @@ function EditForm({ name: chosen, loaded, onClose, onSaved }: EditorProps & { lo
     class: 'code',
     value: draft.text,
     ref: useFocus<HTMLInputElement & HTMLTextAreaElement>(),
+    readOnly: busy,
     spellcheck: false,
     autocapitalize: 'none' as const,
     onInput: ({ currentTarget }: { currentTarget: { value: string } }) =>
@@ -90,7 +97,7 @@ function EditForm({ name: chosen, loaded, onClose, onSaved }: EditorProps & { lo
       <ErrorNotice error={error} />
       <div class="row end">
         <span class="muted footnote">Saving replaces the stored value and keeps its TTL.</span>
-        <Button onClick={onClose}>Cancel</Button>
+        <CancelButton action={action} onClose={onClose} />
         {error?.status === 409 && !loaded.isPosition ? (
           <Button
             key="compare"
@@ -112,18 +119,19 @@ function EditForm({ name: chosen, loaded, onClose, onSaved }: EditorProps & { lo
 export function EditDialog(props: EditorProps): VNode {
   const { key, type, element } = props.name;
   const query = useQuery(() => call('element', props.name), []);
+  const action = useAction();
   const text = (bytes: string): VNode => (
     <span class="data">
       <ExcerptText bytes={bytes} length={bytes.length} />
     </span>
   );
   return (
-    <Dialog title={type === 'zset' ? 'Edit score' : 'Edit value'} onClose={props.onClose}>
+    <Dialog title={type === 'zset' ? 'Edit score' : 'Edit value'} busy={action.busy} onClose={props.onClose}>
       <Facts
         inline
         facts={{ Key: text(key), [ELEMENT_LABELS[type] ?? 'Member']: element !== null && text(element) }}
       />
-      <Loaded query={query}>{(loaded) => <EditForm {...props} loaded={loaded} />}</Loaded>
+      <Loaded query={query}>{(loaded) => <EditForm {...props} loaded={loaded} action={action} />}</Loaded>
       {query.data === undefined && (
         <div class="row end">
           <Button onClick={props.onClose}>Cancel</Button>

@@ -1,18 +1,28 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { type Bytes, type CreatableType, MAX_WHOLE_BYTES, type ValuePage } from '../../http/api/contract.js';
-import { Button } from '../components/controls.js';
+import {
+  type Bytes,
+  type CreatableType,
+  FILTERED_TYPES,
+  MAX_WHOLE_BYTES,
+  type ValuePage,
+} from '../../http/api/contract.js';
+import { Button, Form, SearchInput } from '../components/controls.js';
 import { Empty, Loaded, Notice } from '../components/feedback.js';
 import { Facts } from '../components/layout.js';
 import { formatBytes, formatCount, formatTtl, MISSING } from '../format.js';
 import { useReadOnlyReason } from '../hooks.js';
 import { AddElementDialog, ELEMENT_NOUNS } from './add-dialog.js';
 import { EditDialog } from './editor.js';
-import { ExcerptText } from './excerpt.js';
+import { NameText } from './excerpt.js';
 import { DeleteDialog, RemoveDialog, RenameDialog, TtlDialog } from './key-dialogs.js';
-import { type OpenValue, useOpenValue } from './open-value.js';
+import type { OpenValue } from './open-value.js';
 import { Pager } from './pager.js';
+import { useValuePages } from './value-pages.js';
 import { type RowAction, ValueView } from './value-views.js';
+
+/** A smaller collection needs no filter. */
+const MIN_FILTERED_ELEMENTS = 20;
 
 interface KeyDetailProps {
   db: number;
@@ -61,13 +71,18 @@ function Actions({ page, onOpen }: { page: ValuePage; onOpen: (dialog: OpenDialo
 }
 
 export function KeyDetail({ db, name, onClose, onRenamed, onLoad }: KeyDetailProps): VNode {
-  const [trail, setTrail] = useState(['']);
   const [dialog, setDialog] = useState<OpenDialog>();
   const readOnlyReason = useReadOnlyReason();
-  const query = useOpenValue({ db, key: name, cursor: trail.at(-1)! });
+  const { query, trail, filter, move } = useValuePages(db, name);
+  /** It stays while the next page loads. */
+  const [hasFilter, setHasFilter] = useState(false);
   const data = query.data?.page;
   useEffect(() => {
-    if (data) onLoad?.(data);
+    if (data === undefined) return;
+    onLoad?.(data);
+    setHasFilter(
+      FILTERED_TYPES.includes(data.type) && (data.length >= MIN_FILTERED_ELEMENTS || filter !== ''),
+    );
   }, [data]);
   // Reloads after Cancel too, because the dialog may have found that the key has changed.
   const closeDialog = (): void => {
@@ -96,7 +111,7 @@ export function KeyDetail({ db, name, onClose, onRenamed, onLoad }: KeyDetailPro
       }
     }
   };
-  const pager = <Pager trail={trail} next={data?.next} onChange={setTrail} />;
+  const pager = <Pager trail={trail} next={data?.next} onChange={(to) => move({ trail: to })} />;
   const contents = ({ page, hasChanged }: OpenValue): VNode => {
     if (page.type === 'none')
       return <Empty title="This key no longer exists">It has expired or was deleted.</Empty>;
@@ -106,7 +121,12 @@ export function KeyDetail({ db, name, onClose, onRenamed, onLoad }: KeyDetailPro
           <Notice tone="warn">This key has changed since it was shown. Refresh to see its value.</Notice>
         )}
         <Facts inline facts={factsOf(page)} />
-        <ValueView page={page} pager={pager} onAction={readOnlyReason === null ? setDialog : null} />
+        <ValueView
+          page={page}
+          pager={pager}
+          filter={trail.length === 1 ? filter : ''}
+          onAction={readOnlyReason === null ? setDialog : null}
+        />
         {readOnlyReason === null ? (
           <Actions page={page} onOpen={setDialog} />
         ) : (
@@ -119,13 +139,19 @@ export function KeyDetail({ db, name, onClose, onRenamed, onLoad }: KeyDetailPro
     <section class="card stack key-detail" aria-label="Value">
       <div class="row spread">
         <h2 class="data">
-          <ExcerptText bytes={name} length={name.length} />
+          <NameText bytes={name} />
         </h2>
         <div class="row">
           <Button onClick={query.refresh}>Refresh</Button>
           <Button onClick={onClose}>Close</Button>
         </div>
       </div>
+      {hasFilter && (
+        <Form class="row" onSubmit={(field) => move({ trail: [''], filter: field('search') })}>
+          <SearchInput label="Filter by name" example="user*" searched={filter} />
+          <Button>Filter</Button>
+        </Form>
+      )}
       <Loaded query={query}>{contents}</Loaded>
       {data === undefined && pager}
       {query.data && dialog && renderDialog(dialog, query.data)}

@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Bytes, ElementName, ValuePage } from '../../http/api/contract.js';
 import { call } from '../api.js';
-import { parseEscapes, printable } from '../bytes.js';
+import { decodeUtf8, printable } from '../bytes.js';
 import { Button, Form, Select } from '../components/controls.js';
 import { Notice } from '../components/feedback.js';
 import { Dialog } from '../components/layout.js';
@@ -11,8 +11,9 @@ import { formatBytes, formatSeconds, formatTtl, formatType, plural } from '../fo
 import { useAction } from '../hooks.js';
 import { ELEMENT_NOUNS } from './add-dialog.js';
 import { DialogFooter } from './dialog-footer.js';
-import { ExcerptText, ValueText } from './excerpt.js';
+import { NameText, ValueText } from './excerpt.js';
 import { useOpenValue } from './open-value.js';
+import { EscapesChoice, readTyped } from './typed-text.js';
 
 const UNITS = { 1: 'seconds', 60: 'minutes', 3600: 'hours', 86400: 'days' };
 const MAX_TTL_SECONDS = 2 ** 31 - 1;
@@ -27,7 +28,7 @@ interface KeyDialogProps {
 function KeyName({ name }: { name: Bytes }): VNode {
   return (
     <p class="data subject">
-      <ExcerptText bytes={name} length={name.length} />
+      <NameText bytes={name} />
     </p>
   );
 }
@@ -47,7 +48,7 @@ export function DeleteDialog({ db, name, onClose, onSaved }: KeyDialogProps): VN
   const { page, isLoading } = useStoredKey(db, name);
   const isGone = page?.type === 'none';
   return (
-    <Dialog small title="Delete this key?" onClose={onClose}>
+    <Dialog small title="Delete this key?" busy={action.busy} onClose={onClose}>
       <KeyName name={name} />
       <p>
         {isGone
@@ -76,9 +77,13 @@ export function RemoveDialog({ db, name, target, onClose, onSaved }: RemoveDialo
   const noun = ELEMENT_NOUNS[target.type];
   const bytes = target.shown ?? target.element!;
   return (
-    <Dialog small title={`Remove this ${noun}?`} onClose={onClose}>
+    <Dialog small title={`Remove this ${noun}?`} busy={action.busy} onClose={onClose}>
       <p class="data subject">
-        <ValueText bytes={bytes} length={bytes.length} />
+        {target.shown === undefined ? (
+          <NameText bytes={bytes} />
+        ) : (
+          <ValueText bytes={bytes} length={bytes.length} />
+        )}
       </p>
       <p>{page?.length === 1 && 'It is the last one, so the key is deleted too. '}This cannot be undone.</p>
       <DialogFooter
@@ -100,24 +105,25 @@ export function RenameDialog({
   onSaved,
 }: Omit<KeyDialogProps, 'onSaved'> & { onSaved: (key: Bytes) => void }): VNode {
   const action = useAction();
-  const save = async (text: string): Promise<void> => {
-    const to = parseEscapes(text);
+  const needsEscapes = decodeUtf8(name) !== printable(name, '\\');
+  const save = async (to: Bytes): Promise<void> => {
     await call('rename', { db, key: name, to });
     onSaved(to);
   };
   return (
-    <Dialog small title="Rename this key" onClose={onClose}>
+    <Dialog small title="Rename this key" busy={action.busy} onClose={onClose}>
       <KeyName name={name} />
-      <Form class="stack" onSubmit={(field) => action.run(() => save(field('to')))}>
+      <Form class="stack" onSubmit={(field) => action.run(() => save(readTyped(field, 'to')))}>
         <input
           name="to"
           aria-label="New name"
-          defaultValue={printable(name)}
+          defaultValue={printable(name, needsEscapes ? '' : '\\')}
           autocomplete="off"
           autocapitalize="none"
           required
           autofocus
         />
+        <EscapesChoice isOn={needsEscapes} />
         <DialogFooter action={action} label="Rename key" onClose={onClose} />
       </Form>
     </Dialog>
@@ -144,6 +150,7 @@ export function TtlDialog({ db, name, field, ttlMs, onClose, onSaved }: TtlDialo
     <Dialog
       small
       title={field === undefined ? 'Change the TTL' : 'Change the TTL of this field'}
+      busy={action.busy}
       onClose={onClose}
     >
       <KeyName name={field ?? name} />

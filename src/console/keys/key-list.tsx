@@ -2,16 +2,16 @@ import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Bytes, InputOf, KeyPage, KeySummary } from '../../http/api/contract.js';
 import { call } from '../api.js';
-import { printable, startOf } from '../bytes.js';
 import { Button } from '../components/controls.js';
 import { Badge, Empty, Loaded } from '../components/feedback.js';
 import { Card } from '../components/layout.js';
 import { formatTtl, formatType, plural } from '../format.js';
 import { useQuery } from '../hooks.js';
+import { Names, NameText } from './excerpt.js';
+import { NoMatch } from './no-match.js';
 import { Pager } from './pager.js';
 
 const PAGE_KEYS = 100;
-const SHOWN_NAME_BYTES = 200;
 
 export type Search = Omit<InputOf<'keys'>, 'cursor'>;
 
@@ -46,7 +46,7 @@ function KeyItem({ name, type, ttlMs, selected, onSelect }: KeySummary & Selecta
         onClick={() => onSelect(name.bytes)}
       >
         <Badge tone={type === null ? 'warn' : 'plain'}>{formatType(type ?? '?')}</Badge>
-        <bdi>{printable(startOf(name.bytes, SHOWN_NAME_BYTES)) || '(empty name)'}</bdi>
+        <NameText bytes={name.bytes} />
         <span class="muted">{cut ? 'name too long' : ttlMs !== null && formatTtl(ttlMs)}</span>
       </button>
     </li>
@@ -75,7 +75,7 @@ export function KeyList({
     if (scanning) return <Empty title="No match so far" />;
     if (trail.length > 1) return <Empty title="No more keys" />;
     if (search.pattern === '' && search.type === '') return <Empty title="This database is empty" />;
-    return <Empty title="No matching keys">A pattern matches the whole name. Use * for any text.</Empty>;
+    return <NoMatch noun="keys" pattern={search.pattern} />;
   };
   return (
     <Card title="Results" aside={data && <span class="muted">{plural(keys.length, 'key')}</span>}>
@@ -88,9 +88,11 @@ export function KeyList({
             empty()
           ) : (
             <ul class="key-list">
-              {keys.map((key) => (
-                <KeyItem key={key.name.bytes} {...key} {...selectable} />
-              ))}
+              <Names names={keys.map(({ name }) => name.bytes)}>
+                {keys.map((key) => (
+                  <KeyItem key={key.name.bytes} {...key} {...selectable} />
+                ))}
+              </Names>
             </ul>
           )
         }

@@ -1,13 +1,13 @@
 import type { VNode } from 'preact';
-import { useMemo, useRef, useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { KEY_TYPES } from '../../base/key-types.js';
 import type { Bytes } from '../../http/api/contract.js';
-import { parsePattern } from '../bytes.js';
-import { Button, Form, Select } from '../components/controls.js';
+import { asTyped, encodeUtf8, parsePattern } from '../bytes.js';
+import { Button, Form, SearchInput, Select } from '../components/controls.js';
 import { Empty } from '../components/feedback.js';
 import { Heading } from '../components/layout.js';
-import { useReadOnlyReason } from '../hooks.js';
-import { select } from '../selection.js';
+import { useIsMounted, useReadOnlyReason } from '../hooks.js';
+import { type Selection, select } from '../selection.js';
 import { AddDialog } from './add-dialog.js';
 import { DatabasePicker } from './database-picker.js';
 import { KeyDetail } from './key-detail.js';
@@ -21,16 +21,17 @@ const TYPES: Record<string, string> = {
 interface KeyBrowserProps {
   search: Search;
   selected: Bytes | null;
+  onSelect: (key: Bytes | null) => void;
   onRenamed: (key: Bytes) => void;
 }
 
 /** The list of one search, and the selected key. */
-function KeyBrowser({ search, selected, onRenamed }: KeyBrowserProps): VNode {
+function KeyBrowser({ search, selected, onSelect, onRenamed }: KeyBrowserProps): VNode {
   const { db } = search;
   const [states, setStates] = useState<KeyStates>(new Map());
   return (
     <div class="browser">
-      <KeyList search={search} states={states} selected={selected} onSelect={(key) => select({ db, key })} />
+      <KeyList search={search} states={states} selected={selected} onSelect={onSelect} />
       {selected === null ? (
         <div class="card wide-only">
           <Empty title="No key selected">Choose a key to see its value.</Empty>
@@ -40,7 +41,7 @@ function KeyBrowser({ search, selected, onRenamed }: KeyBrowserProps): VNode {
           key={`key ${selected}`}
           db={db}
           name={selected}
-          onClose={() => select({ db, key: null })}
+          onClose={() => onSelect(null)}
           onRenamed={onRenamed}
           onLoad={({ type, ttlMs }) => setStates(new Map(states).set(selected, { type, ttlMs }))}
         />
@@ -49,54 +50,58 @@ function KeyBrowser({ search, selected, onRenamed }: KeyBrowserProps): VNode {
   );
 }
 
-export function KeysScreen({ db, selected }: { db: number; selected: Bytes | null }): VNode {
+export function KeysScreen({ selection }: { selection: Selection }): VNode {
+  const { db, key, pattern = '', type = '' } = selection;
   const patternInput = useRef<HTMLInputElement>(null);
-  const [type, setType] = useState('');
-  const [searches, setSearches] = useState(0);
-  const [adding, setAdding] = useState(false);
+  const [repeats, setRepeats] = useState(0);
+  /** The database that the open dialog adds to. The browser's history does not change it. */
+  const [addingTo, setAddingTo] = useState<number>();
   const readOnlyReason = useReadOnlyReason();
+  const isMounted = useIsMounted();
   // Every search takes the pattern as it is typed, also one that another type or database has started.
-  const search = useMemo(
-    () => ({ db, type, pattern: parsePattern(patternInput.current?.value ?? '') }),
-    [db, searches],
-  );
-  const searchAgain = (key: Bytes | null): void => {
-    setSearches(searches + 1);
-    select({ db, key });
+  const searchAgain = (change: Partial<Selection>): void => {
+    if (!isMounted()) return;
+    const next = { db, type, key: null, pattern: encodeUtf8(patternInput.current!.value), ...change };
+    if (next.db === db && next.type === type && next.pattern === pattern) setRepeats((count) => count + 1);
+    select({ ...next, pattern: next.pattern || undefined, type: next.type || undefined });
   };
-  const showAdded = (key: Bytes): void => {
-    setAdding(false);
-    searchAgain(key);
-  };
+  const search = { db, type, pattern: parsePattern(asTyped(pattern)) };
   return (
     <>
       <Heading title="Keys">
-        <DatabasePicker db={db} />
+        <DatabasePicker db={db} onChange={(chosen) => searchAgain({ db: chosen })} />
       </Heading>
-      <Form class="row" onSubmit={() => searchAgain(null)}>
-        <input
-          class="grow"
-          ref={patternInput}
-          type="search"
-          aria-label="Pattern"
-          placeholder="Pattern: user:*"
-          autocomplete="off"
-          autocapitalize="none"
-        />
+      <Form class="row" onSubmit={() => searchAgain({})}>
+        <SearchInput label="Pattern" example="user:*" searched={asTyped(pattern)} inputRef={patternInput} />
         <Select<string>
           label="Type"
           options={TYPES}
           value={type}
-          onChange={(chosen) => {
-            setType(chosen);
-            searchAgain(null);
-          }}
+          onChange={(chosen) => searchAgain({ type: chosen })}
         />
         <Button primary>Search</Button>
-        {readOnlyReason === null && <Button onClick={() => setAdding(true)}>Add key</Button>}
+        {readOnlyReason === null && <Button onClick={() => setAddingTo(db)}>Add key</Button>}
       </Form>
-      {adding && <AddDialog db={db} onClose={() => setAdding(false)} onSaved={showAdded} />}
-      <KeyBrowser key={`${db} ${searches}`} search={search} selected={selected} onRenamed={searchAgain} />
+      {addingTo !== undefined && (
+        <AddDialog
+          db={addingTo}
+          onClose={(mayBeSaved) => {
+            setAddingTo(undefined);
+            if (mayBeSaved) searchAgain({ key });
+          }}
+          onSaved={(added) => {
+            setAddingTo(undefined);
+            searchAgain({ db: addingTo, key: added });
+          }}
+        />
+      )}
+      <KeyBrowser
+        key={JSON.stringify([search, repeats])}
+        search={search}
+        selected={key}
+        onSelect={(chosen) => select({ ...selection, key: chosen })}
+        onRenamed={(renamed) => searchAgain({ key: renamed })}
+      />
     </>
   );
 }

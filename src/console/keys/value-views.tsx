@@ -11,7 +11,8 @@ import { type Column, Table } from '../components/table.js';
 import { formatTtl } from '../format.js';
 import { asJsonContainer } from '../json.js';
 import { Estimates } from './estimates.js';
-import { ExcerptText, isWhole, ValueText } from './excerpt.js';
+import { ExcerptText, isWhole, Names, ValueText } from './excerpt.js';
+import { NoMatch } from './no-match.js';
 import { SeriesChart } from './series-chart.js';
 import { StreamGroupList } from './stream-groups.js';
 
@@ -82,6 +83,8 @@ interface ViewProps {
   page: ValuePage;
   /** Left out while the whole value is shown. */
   pager: ComponentChildren;
+  /** The pattern that the rows match, or '' unless they are its first matches. */
+  filter: string;
   /** Null if the user cannot edit. */
   onAction: ((action: RowAction) => void) | null;
 }
@@ -100,7 +103,7 @@ function StringView({ page, pager }: ViewProps): VNode {
   const binary = bytes.includes('\0') || decodeUtf8(bytes) === null;
   const json = page.json ? asJsonContainer(page.json) : null;
   const [chosen, setChosen] = useState('json');
-  if (bytes === '') return <Empty title="Empty string" />;
+  if (page.length === 0) return <Empty title="Empty string" />;
   const views = { ...(json !== null && { json: 'JSON' }), text: 'Text', hex: 'Hex' };
   const view = chosen in views ? chosen : binary ? 'hex' : 'text';
   return (
@@ -159,15 +162,26 @@ function RowsView(props: ViewProps): VNode {
   const { type, rows, groups, plot, estimates } = props.page;
   const columns = KEY_TYPES.get(type)?.summary ? PROPERTY_COLUMNS : COLUMNS[type];
   if (columns === undefined) return <Empty title="The console cannot show values of this type" />;
+  const empty =
+    props.filter === '' ? (
+      <Empty title="No elements on this page" />
+    ) : (
+      <NoMatch noun="elements" pattern={props.filter} />
+    );
+  const names = rows.map(
+    ({ label, values }) => (type === 'set' || type === 'zset' ? values[0] : label)?.bytes ?? '',
+  );
   return (
     <>
       {plot !== undefined && <SeriesChart {...plot} />}
       {estimates !== undefined && <Estimates {...estimates} />}
       {groups !== undefined && <StreamGroupList groups={groups} />}
       {rows.length === 0 ? (
-        <Empty title="No elements on this page" />
+        empty
       ) : (
-        <Table columns={[...columns, ...actionColumn(props)]} rows={rows} />
+        <Names names={names}>
+          <Table columns={[...columns, ...actionColumn(props)]} rows={rows} />
+        </Names>
       )}
       {props.pager}
     </>

@@ -1,15 +1,14 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { Bytes } from '../../http/api/contract.js';
-import { printable, startOf } from '../bytes.js';
 import { Button, Select } from '../components/controls.js';
 import { Card } from '../components/layout.js';
 import { type Column, Table } from '../components/table.js';
 import { formatBytes, formatCompact, formatCount, formatPercent, plural } from '../format.js';
+import { Names, NameText } from '../keys/excerpt.js';
 import { groupByPrefix, type PrefixGroup, sumOf, type Totals, type WeightedKey } from './estimate.js';
 
 const MAX_GROUPS = 12;
-const SHOWN_PREFIX_BYTES = 120;
 const SEPARATORS = Object.fromEntries([...':/._-|'].map((char) => [char, `Split at ${char}`]));
 
 type Row = PrefixGroup | (Totals & { readonly others: number });
@@ -23,14 +22,16 @@ export function Prefixes({ keys, memory }: { keys: readonly WeightedKey[]; memor
   const rows: Row[] =
     rest.length > 1 ? [...groups.slice(0, MAX_GROUPS), { ...sumOf(rest), others: rest.length }] : groups;
 
+  const patternOf = ({ path, continues }: PrefixGroup): Bytes =>
+    path.join(separator) + (continues ? `${separator}*` : '');
   const nameOf = (row: Row): VNode => {
     if ('others' in row) return <span class="muted">{plural(row.others, 'other')}</span>;
     if (row.path.length === 0) return <span class="muted">(no prefix)</span>;
-    const name = printable(startOf(row.path.join(separator), SHOWN_PREFIX_BYTES));
-    if (!row.continues) return <bdi>{name}</bdi>;
+    const name = <NameText bytes={patternOf(row)} />;
+    if (!row.continues) return name;
     return (
       <button type="button" class="name" onClick={() => setTrail([...trail, row.path])}>
-        <bdi>{`${name}${separator}*`}</bdi>
+        {name}
       </button>
     );
   };
@@ -71,7 +72,9 @@ export function Prefixes({ keys, memory }: { keys: readonly WeightedKey[]; memor
   );
   return (
     <Card title="By prefix" aside={controls}>
-      <Table columns={columns} rows={rows} />
+      <Names names={groups.slice(0, rows.length).map(patternOf)}>
+        <Table columns={columns} rows={rows} />
+      </Names>
     </Card>
   );
 }

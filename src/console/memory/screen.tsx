@@ -93,7 +93,7 @@ function Report({ sample, onOpen }: { sample: Sample; onOpen: (key: Bytes) => vo
 
 export function MemoryScreen({ db, clustered }: { db: number; clustered: boolean }): VNode {
   const [size, setSize] = useState('10000');
-  const [opened, setOpened] = useState<Bytes | null>(null);
+  const [opened, setOpened] = useState<{ db: number; key: Bytes } | null>(null);
   const query = useSample(db, Number(size), clustered);
   const close = (): void => setOpened(null);
   return (
@@ -107,10 +107,18 @@ export function MemoryScreen({ db, clustered }: { db: number; clustered: boolean
           <Button onClick={query.refresh}>Sample again</Button>
         )}
       </Heading>
-      <Loaded query={query}>{(sample) => <Report sample={sample} onOpen={setOpened} />}</Loaded>
+      <Loaded query={query}>
+        {(sample) => <Report sample={sample} onOpen={(key) => setOpened({ db, key })} />}
+      </Loaded>
       {opened !== null && (
         <Dialog bare title="Key" onClose={close}>
-          <KeyDetail key={opened} db={db} name={opened} onClose={close} onRenamed={setOpened} />
+          <KeyDetail
+            key={opened.key}
+            db={opened.db}
+            name={opened.key}
+            onClose={close}
+            onRenamed={(key) => setOpened({ ...opened, key })}
+          />
         </Dialog>
       )}
     </>

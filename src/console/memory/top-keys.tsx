@@ -1,16 +1,14 @@
 /** The largest and the hottest keys. */
 import type { VNode } from 'preact';
 import type { Bytes, Excerpt, HotKey } from '../../http/api/contract.js';
-import { printable, startOf } from '../bytes.js';
 import { Empty } from '../components/feedback.js';
 import { Card } from '../components/layout.js';
 import { type Column, Table } from '../components/table.js';
 import { formatBytes, formatCompact, formatCount, formatSeconds } from '../format.js';
-import { isWhole } from '../keys/excerpt.js';
+import { isWhole, Names, NameText } from '../keys/excerpt.js';
 import type { WeightedKey } from './estimate.js';
 
 const TOP_KEYS = 10;
-const SHOWN_NAME_BYTES = 120;
 
 interface TopKeysProps {
   keys: readonly WeightedKey[];
@@ -39,14 +37,19 @@ function Ranking<Key extends { name: Excerpt }>({
       kind: 'data',
       cell: ({ name }) => (
         <button type="button" class="name" disabled={!isWhole(name)} onClick={() => onOpen(name.bytes)}>
-          <bdi>{printable(startOf(name.bytes, SHOWN_NAME_BYTES)) || '(empty name)'}</bdi>
-          {name.length > SHOWN_NAME_BYTES && '…'}
+          <NameText bytes={name.bytes} />
+          {!isWhole(name) && '…'}
         </button>
       ),
     },
     { title, kind: 'number', cell: format },
   ];
-  return <Table columns={columns} rows={keys.toSorted((a, b) => rank(b) - rank(a)).slice(0, TOP_KEYS)} />;
+  const top = keys.toSorted((a, b) => rank(b) - rank(a)).slice(0, TOP_KEYS);
+  return (
+    <Names names={top.map(({ name }) => name.bytes)}>
+      <Table columns={columns} rows={top} />
+    </Names>
+  );
 }
 
 export function LargestKeys(props: TopKeysProps): VNode {

@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { type Fields, keyCount, protectedDatabases } from '../../base/info-text.js';
 import { productOf } from '../../base/product.js';
-import type { GroupMember } from '../../http/api/contract.js';
+import type { GroupStatus, Health, NodeHealth } from '../../http/api/contract.js';
 import { DifferencesCard } from '../components/differences.js';
 import { Empty, Loaded, Notice } from '../components/feedback.js';
 import { Card, Facts, Heading } from '../components/layout.js';
@@ -15,6 +15,7 @@ import {
   formatSeconds,
 } from '../format.js';
 import { SwitchOver } from '../group/switch-over.js';
+import { describeRole } from '../health.js';
 import type { Query } from '../hooks.js';
 import { Chart } from './chart.js';
 import { GroupCard } from './group.js';
@@ -58,14 +59,14 @@ function Totals({ info }: { info: Fields }): VNode {
   );
 }
 
-function Dashboard({ info, points, latency, commands }: History): VNode {
+/** @param isCurrent false if the node has stopped answering. Its charts stay, but not the states that it had. */
+function Dashboard({ info, points, latency, commands, isCurrent }: History & { isCurrent: boolean }): VNode {
   return (
     <>
-      {info.loading === '1' && (
+      {isCurrent && info.loading === '1' && (
         <Notice tone="info">Loading the data set: {formatPercent(Number(info.loading_loaded_perc))}</Notice>
       )}
       <Totals info={info} />
-      <GroupCard info={info} />
       <div class="charts">
         <Chart
           title="Requests"
@@ -106,7 +107,7 @@ function Dashboard({ info, points, latency, commands }: History): VNode {
           format={formatCompact}
           series={{ unsaved: 'changes since the last snapshot' }}
         >
-          <PersistenceStatus info={info} />
+          {isCurrent && <PersistenceStatus info={info} />}
         </Chart>
         <Chart
           title="Replication"
@@ -114,7 +115,7 @@ function Dashboard({ info, points, latency, commands }: History): VNode {
           format={formatBytes}
           series={{ replicated: 'per second', lag: 'lag' }}
         >
-          <ReplicationStatus info={info} />
+          {isCurrent && <ReplicationStatus info={info} />}
         </Chart>
         <TierChart info={info} points={points} />
       </div>
@@ -129,28 +130,53 @@ function Dashboard({ info, points, latency, commands }: History): VNode {
   );
 }
 
-export function OverviewScreen({
-  history,
-  members,
-  picker,
-}: {
+const ROLES: Readonly<Record<string, string>> = { master: 'primary', slave: 'replica', witness: 'witness' };
+
+function describeNode({ data, error }: Query<History>, judged: NodeHealth | undefined): string {
+  if (data === undefined || error !== undefined) return judged?.problem ? describeRole(judged) : '';
+  const { info } = data;
+  // INFO calls a primary that waits for a majority a replica.
+  const role = judged === undefined ? ROLES[info.role!] : describeRole(judged);
+  return `${role}, ${productOf(info)}, up ${formatSeconds(Number(info.uptime_in_seconds))}`;
+}
+
+/** Names the nodes of a cluster that are not healthy. A group's card lists all of its nodes. */
+function ClusterProblems({ nodes }: Health): VNode | null {
+  const troubled = nodes.filter(({ problem }) => problem !== null);
+  if (troubled.length === 0) return null;
+  return (
+    <Notice tone="warn">
+      Not healthy: {troubled.map((node) => `${node.name} (${describeRole(node)})`).join(', ')}.
+    </Notice>
+  );
+}
+
+interface OverviewProps {
   history: Query<History>;
-  members: readonly GroupMember[];
+  /** The node of `history`, in a cluster or group. */
+  viewed: NodeHealth | undefined;
+  cluster: Health | undefined;
+  group: GroupStatus | undefined;
   picker: ComponentChildren;
-}): VNode {
-  const info = history.data?.info;
-  const role = info?.role === 'master' ? 'Primary' : info?.role === 'witness' ? 'Witness' : 'Replica';
+}
+
+export function OverviewScreen({ history, viewed, cluster, group, picker }: OverviewProps): VNode {
+  const members = group?.nodes ?? [];
+  const detail = describeNode(history, viewed).replace(/^./, (initial) => initial.toUpperCase());
   return (
     <>
-      <Heading
-        title="Overview"
-        detail={info && `${role}, ${productOf(info)}, up ${formatSeconds(Number(info.uptime_in_seconds))}`}
-      >
+      <Heading title="Overview" detail={detail}>
         {picker}
         {members.length > 1 && <SwitchOver members={members} />}
       </Heading>
-      <Loaded query={history}>{(data) => <Dashboard {...data} />}</Loaded>
-      {members.length > 1 && <DifferencesCard />}
+      {cluster && <ClusterProblems {...cluster} />}
+      {group && <GroupCard {...group} />}
+      <div class="stack">
+        <Loaded query={history}>
+          {(data) => <Dashboard {...data} isCurrent={history.error === undefined} />}
+        </Loaded>
+      </div>
+      {members.length > 1 && <DifferencesCard nodes={members} />}
     </>
   );
 }

@@ -61,7 +61,7 @@ function durableFacts(info: Fields): Record<string, VNode | string | false> {
     'Times a replica fell out of sync': info.durable_replica_removals ?? false,
     'Lag behind the fastest replica':
       info.durable_replica_lag_ms?.replace(/(\w{8})\w+=(\d+)/g, '$1: $2 ms').replaceAll(',', ', ') || false,
-    'This replica': inSync !== undefined && <InSync inSync={inSync === '1'} />,
+    'This replica': inSync !== undefined && info.master_host !== '' && <InSync inSync={inSync === '1'} />,
     Voters:
       info.durable_voters
         ?.split(',')
@@ -96,7 +96,8 @@ export function ReplicationStatus({ info }: { info: Fields }): VNode {
   ]);
   const failed = Number(info.replica_failed_commands);
   const facts = {
-    [`Primary ${info.master_host}:${info.master_port}`]: info.master_host !== undefined && linkState(info),
+    // A node that waits for a majority follows no primary, and has an empty host.
+    [`Primary ${info.master_host}:${info.master_port}`]: Boolean(info.master_host) && linkState(info),
     'Failed commands': failed > 0 && <Badge tone="bad">{formatCount(failed)}</Badge>,
     Replicas: replicas.length === 0 && 'none',
     ...Object.fromEntries(replicas),

@@ -8,7 +8,7 @@ import { ErrorNotice } from '../components/feedback.js';
 import { Card } from '../components/layout.js';
 import { type Column, Table } from '../components/table.js';
 import { useQuery } from '../hooks.js';
-import { ExcerptText } from '../keys/excerpt.js';
+import { ExcerptText, Names } from '../keys/excerpt.js';
 
 const POLL_MS = 5000;
 const SCAN_PAUSE_MS = 100;
@@ -61,7 +61,11 @@ export function LeftOut(props: LeftOutProps): VNode | null {
     >
       <p class="muted">A document with an invalid value is left out of its index until it is corrected.</p>
       <ErrorNotice error={error} />
-      {data !== undefined && data.keys.length > 0 && <Table columns={COLUMNS} rows={data.keys} />}
+      {data !== undefined && data.keys.length > 0 && (
+        <Names names={data.keys.map(({ key }) => key.bytes)}>
+          <Table columns={COLUMNS} rows={data.keys} />
+        </Names>
+      )}
       {data !== undefined && isFull(data) && <p class="muted">There may be more.</p>}
     </Card>
   );

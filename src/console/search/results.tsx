@@ -7,7 +7,7 @@ import { Empty, Loaded } from '../components/feedback.js';
 import { type Column, Table } from '../components/table.js';
 import { plural } from '../format.js';
 import { useQuery } from '../hooks.js';
-import { ExcerptText, isWhole, ValueText } from '../keys/excerpt.js';
+import { ExcerptText, isWhole, Names, ValueText } from '../keys/excerpt.js';
 import { Pager } from '../keys/pager.js';
 
 interface Similarity {
@@ -108,8 +108,16 @@ function Pages({
             <Empty title="No results" />
           ) : (
             <>
-              <p class="muted">{plural(total, 'result')}</p>
-              <Table key={cursor} columns={columns} rows={hits} />
+              <p class="muted">
+                {plural(total, 'result')} in <bdi>{printable(search.index)}</bdi>
+              </p>
+              {hits.length === 0 ? (
+                <Empty title="No more results" />
+              ) : (
+                <Names names={hits.map(({ key }) => key.bytes)}>
+                  <Table key={cursor} columns={columns} rows={hits} />
+                </Names>
+              )}
             </>
           )
         }

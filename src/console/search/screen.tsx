@@ -1,15 +1,16 @@
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import type { Bytes, SearchIndex } from '../../http/api/contract.js';
 import { call } from '../api.js';
-import { encodeUtf8, printable } from '../bytes.js';
-import { Button, Form, Select } from '../components/controls.js';
+import { asTyped, encodeUtf8, printable } from '../bytes.js';
+import { Button, Form, SearchInput, Select } from '../components/controls.js';
 import { Badge, Empty, Loaded } from '../components/feedback.js';
 import { Heading } from '../components/layout.js';
 import { type Column, Table } from '../components/table.js';
 import { formatBytes, formatCount, formatPercent } from '../format.js';
 import { useQuery } from '../hooks.js';
 import { DatabasePicker } from '../keys/database-picker.js';
+import { type Selection, select } from '../selection.js';
 import { LeftOut } from './left-out.js';
 import { Results } from './results.js';
 
@@ -43,7 +44,8 @@ const COLUMNS: Column<SearchIndex>[] = [
   { title: 'Memory', kind: 'number', minor: true, cell: ({ memory }) => formatBytes(memory) },
 ];
 
-export function SearchScreen({ db }: { db: number }): VNode {
+export function SearchScreen({ selection }: { selection: Selection }): VNode {
+  const { db } = selection;
   const query = useQuery(() => call('indexes', { db }), [db], POLL_MS);
   const { total = 0, indexes = [] } = query.data ?? {};
   return (
@@ -70,38 +72,47 @@ export function SearchScreen({ db }: { db: number }): VNode {
         .map(({ name, failures }) => (
           <LeftOut key={`${db} ${name}`} db={db} index={name} failures={failures!} />
         ))}
-      {indexes.length > 0 && <QueryForm key={db} db={db} names={indexes.map(({ name }) => name)} />}
+      {indexes.length > 0 && (
+        <QueryForm key={db} selection={selection} names={indexes.map(({ name }) => name)} />
+      )}
     </>
   );
 }
 
-function QueryForm({ db, names }: { db: number; names: readonly Bytes[] }): VNode {
-  const [chosen, setChosen] = useState('');
-  const [asked, setAsked] = useState<{ index: Bytes; query: Bytes; number: number }>();
-  const index = names.includes(chosen) ? chosen : names[0]!;
-  const submit = (text: string): void =>
-    setAsked({ index, query: encodeUtf8(text), number: (asked?.number ?? 0) + 1 });
+function QueryForm({ selection, names }: { selection: Selection; names: readonly Bytes[] }): VNode {
+  const { db, query } = selection;
+  const [repeats, setRepeats] = useState(0);
+  const index = names.find((name) => name === selection.index) ?? names[0]!;
+  // Results belong to the index that was asked, which may have been dropped since.
+  const asked = index === selection.index ? query : undefined;
+  const input = useRef<HTMLInputElement>(null);
+  const search = (chosen: Bytes): void => {
+    const typed = encodeUtf8(input.current!.value);
+    if (chosen === index && typed === asked) setRepeats(repeats + 1);
+    select({ db, key: null, index: chosen, query: typed });
+  };
   return (
     <>
-      <Form class="row" onSubmit={(field) => submit(field('query'))}>
+      <Form class="row" onSubmit={() => search(index)}>
         <Select<string>
           label="Index"
           options={Object.fromEntries(names.map((name) => [name, printable(name)]))}
           value={index}
-          onChange={setChosen}
+          onChange={(chosen) =>
+            asked === undefined ? select({ db, key: null, index: chosen }) : search(chosen)
+          }
         />
-        <input
-          class="grow"
-          name="query"
-          type="search"
-          aria-label="Query"
-          placeholder="Query: chair @price:[10 50]"
-          autocomplete="off"
-          autocapitalize="none"
+        <SearchInput
+          label="Query"
+          example="chair @price:[10 50]"
+          searched={asTyped(query ?? '')}
+          inputRef={input}
         />
         <Button primary>Search</Button>
       </Form>
-      {asked && <Results key={asked.number} db={db} index={asked.index} query={asked.query} />}
+      {asked !== undefined && (
+        <Results key={JSON.stringify([index, asked, repeats])} db={db} index={index} query={asked} />
+      )}
     </>
   );
 }

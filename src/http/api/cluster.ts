@@ -1,18 +1,20 @@
 /** Reports the nodes, migrations and slot load of a cluster. */
 
-import { type Fields, keyCount, parseInfo } from '../../base/info-text.js';
+import { keyCount, parseInfo } from '../../base/info-text.js';
 import { SLOTS } from '../../base/slots.js';
 import { newestReport } from '../../client/cluster/controller.js';
 import { parseDurableState } from '../../client/cluster/durable.js';
 import { stateOf } from '../../client/cluster/node-state.js';
-import type { NodeLine } from '../../client/cluster/nodes-text.js';
+import { healthOf, type NodeLine } from '../../client/cluster/nodes-text.js';
 import type { Migration } from '../../client/moves/atomic.js';
+import { CANCELLED_REASON } from '../../cluster/migration/job.js';
 import { ranges } from '../../cluster/view/slot-set.js';
 import { toHttpError } from '../errors.js';
 import { END_STATES, readMigrations } from '../migrations.js';
 import { listOf, recordOf } from '../replies.js';
 import { allOf, type Session } from '../session.js';
 import type { ClusterNode, MigrationStatus, NodeStatus } from './contract.js';
+import { type Answer, clusterOutage, clusterRole, judgeClusterNode } from './health.js';
 import type { Endpoint } from './input.js';
 
 const MAX_ENDED_MIGRATIONS = 10;
@@ -28,7 +30,8 @@ function describeMigration(job: Migration): MigrationStatus {
   const { name, state, message, createdAt } = job;
   return {
     name,
-    state,
+    // A target lists a cancelled move as failed, and its entry can outlast the source's.
+    state: state === 'failed' && message.endsWith(CANCELLED_REASON) ? 'cancelled' : state,
     message,
     createdAt,
     from: job.source,
@@ -42,25 +45,14 @@ function describeMigration(job: Migration): MigrationStatus {
   };
 }
 
-function findProblem({ flags }: NodeLine, info: Fields): NodeStatus['problem'] {
-  if (info.loading === '1') return { label: 'loading', detail: 'The node is loading its data.' };
-  if (info.master_link_status === 'down')
-    return { label: 'syncing', detail: 'The link to the primary is not up.' };
-  return flags.has('fail?') ? { label: 'suspected', detail: 'No answer on the cluster bus.' } : null;
-}
-
-interface NodeReport extends Pick<NodeStatus, 'problem' | 'usage' | 'durable'> {
+interface NodeReport extends Pick<NodeStatus, 'usage' | 'durable'> {
+  readonly answer: Answer;
   /** Null if the node refused to list them, and absent if it was not asked. */
   readonly jobs?: Migration[] | null;
 }
 
 async function inspect(session: Session, line: NodeLine, withMigrations: boolean): Promise<NodeReport> {
-  if (line.flags.has('fail'))
-    return {
-      problem: { label: 'failed', detail: 'The cluster has marked the node as failed.' },
-      usage: null,
-      durable: null,
-    };
+  if (line.flags.has('fail')) return { answer: { kind: 'not-asked' }, usage: null, durable: null };
   try {
     const node = await session.connect(line.id);
     const text = String(
@@ -69,7 +61,7 @@ async function inspect(session: Session, line: NodeLine, withMigrations: boolean
     const info = parseInfo(text);
     const listsJobs = withMigrations && line.primaryId === null && info.loading === '0';
     return {
-      problem: findProblem(line, info),
+      answer: { kind: 'info', info },
       usage: {
         keys: keyCount(info),
         memory: Number(info.used_memory),
@@ -79,12 +71,7 @@ async function inspect(session: Session, line: NodeLine, withMigrations: boolean
       ...(listsJobs && { jobs: await readMigrations(node) }),
     };
   } catch (error) {
-    const { status, message } = toHttpError(error);
-    return {
-      problem: { label: status === 403 ? 'no access' : 'unreachable', detail: message },
-      usage: null,
-      durable: null,
-    };
+    return { answer: { kind: 'error', error: toHttpError(error) }, usage: null, durable: null };
   }
 }
 
@@ -112,15 +99,17 @@ export const clusterStatus: Endpoint<'cluster'> = async (session, input) => {
   const info = parseInfo(String(await session.home.ask(['CLUSTER', 'INFO'])));
   const reports = await allOf(lines.map((line) => inspect(session, line, withMigrations)));
   const refused = reports.some(({ jobs }) => jobs === null) && !reports.some(({ jobs }) => jobs);
+  const controller = newestReport(reports.map(({ durable }) => durable?.controller ?? null));
+  const nodes = reports.map(({ answer, usage, durable }, i) => {
+    const line = lines[i]!;
+    const problem = judgeClusterNode(line, answer, controller?.leader !== null);
+    return { ...describeNode(line), role: clusterRole(line, problem), problem, usage, durable };
+  });
+  const owners = nodes.map(({ name, problem }, i) => ({ name, problem, slotCount: lines[i]!.slots.count }));
   return {
-    ok: info.cluster_state === 'ok',
-    controller: newestReport(reports.map(({ durable }) => durable?.controller ?? null)),
-    nodes: reports.map(({ problem, usage, durable }, i) => ({
-      ...describeNode(lines[i]!),
-      problem,
-      usage,
-      durable,
-    })),
+    outage: clusterOutage(owners, info.cluster_state === 'ok'),
+    controller,
+    nodes,
     migrations: withMigrations && !refused ? mergeMigrations(reports) : null,
   };
 };
@@ -130,7 +119,7 @@ export const slotLoad: Endpoint<'slot-load'> = async (session) => {
   const keys = zeros();
   let cpuUsec: number[] | null = null;
   let networkBytes: number[] | null = null;
-  const owners = (await session.nodes()).filter(({ slots, flags }) => slots.count > 0 && !flags.has('fail'));
+  const owners = (await session.nodes()).filter((line) => line.slots.count > 0 && healthOf(line) !== 'down');
   for (const [i, node] of (await allOf(owners.map(({ id }) => session.connect(id)))).entries()) {
     const owned = [...owners[i]!.slots];
     for (let at = 0; at < owned.length; at += SLOTS_PER_REQUEST) {

@@ -28,7 +28,12 @@ export interface NewElement {
 export interface Api {
   session(input: None): SessionInfo;
   stats(input: { node: NodeId; latency: boolean }): Stats;
-  clients(input: { node: NodeId; filters: readonly Bytes[] }): { total: number; clients: Fields[] };
+  /** Leaves out the clients that match any one of `excluded`. All filters are arguments of CLIENT LIST. */
+  clients(input: {
+    node: NodeId;
+    filters: readonly Bytes[];
+    excluded?: readonly { filter: readonly Bytes[] }[];
+  }): { total: number; clients: Fields[] };
   commandlog(input: { node: NodeId; log: CommandLog }): LogPage;
   /** `isProtected` is there if `noeviction-databases` names the database on every node that has keys. */
   databases(input: None): { db: number; keys: number; isProtected?: true }[];
@@ -36,7 +41,11 @@ export interface Api {
   /** Null if the user may not run CONFIG GET. */
   'database-count'(input: None): number | null;
   keys(input: { db: number; pattern: Bytes; type: string; cursor: string }): KeyPage;
-  value(input: { db: number; key: Bytes; cursor: string }): ValuePage;
+  /**
+   * Returns the first page if the key's type is no longer `cursorType`. `pattern` filters the elements of the
+   * FILTERED_TYPES.
+   */
+  value(input: { db: number; key: Bytes; cursor: string; cursorType?: string; pattern?: Bytes }): ValuePage;
   element(input: ElementName): WholeElement;
   /** `value` is in base64, which keeps a binary value within the limit of a body. */
   replace(input: ElementName & { digest: string; value: string }): null;
@@ -80,7 +89,7 @@ export interface Api {
   /** With `random`, keys are drawn with RANDOMKEY instead of SCAN, and may repeat. */
   sample(input: { node: NodeId; db: number; lfu: boolean; random: boolean; cursor: string }): SamplePage;
   /** Null outside a group. */
-  group(input: None): GroupMember[] | null;
+  group(input: None): GroupStatus | null;
   /** Returns once `to` is the group's primary. */
   'switch-over'(input: { to: NodeId }): null;
   /** One sentence for each user, library or setting that differs between the nodes. */
@@ -192,6 +201,8 @@ export interface KeyPage {
   readonly keys: KeySummary[];
   readonly next: string | null;
 }
+
+export const FILTERED_TYPES: readonly string[] = ['hash', 'set', 'zset'];
 
 export interface ValueRow {
   /** The offset in a string, index in a list, field of a hash, score of a member or id of a stream entry. */
@@ -347,7 +358,7 @@ export interface SearchIndex {
 /** A key that an index covers, but has left out because of an invalid value. */
 export interface LeftOutKey {
   readonly key: Excerpt;
-  /** The field with the invalid value, or without a `reason` all fields that have had one. */
+  /** The field with the invalid value, or without a `reason` all fields that may have one. */
   readonly fields: Bytes[];
   /** The server keeps only the last one of each field. */
   readonly reason: Bytes | null;
@@ -382,14 +393,42 @@ export interface SearchPage {
   readonly next: string | null;
 }
 
-export interface GroupMember {
+export interface Problem {
+  readonly label: string;
+  readonly detail: string;
+  /** False for a node that runs, or may run. */
+  readonly isDown: boolean;
+}
+
+export interface NodeHealth {
   readonly id: NodeId;
   readonly name: string;
-  /** primary, replica or witness */
+  /** It is the server that the console is connected to. */
+  readonly myself: boolean;
+  /** primary, replica, witness, or former primary for one that is down and has no slots */
   readonly role: string;
+  /** Null for a healthy node. */
+  readonly problem: Problem | null;
+}
+
+/** The judgement of health.ts. The console shows it, and makes none of its own. */
+export interface Health<Node extends NodeHealth = NodeHealth> {
+  /** Which data is not served, and why. Null if all is served. */
+  readonly outage: string | null;
+  readonly nodes: readonly Node[];
+}
+
+export interface GroupMember extends NodeHealth {
+  readonly isVoter: boolean;
   readonly isServingPrimary: boolean;
   /** A replica that is up and in sync. */
   readonly canTakeOver: boolean;
+}
+
+export interface GroupStatus extends Health<GroupMember> {
+  readonly name: string;
+  /** Why failover is manual. */
+  readonly manual: string | null;
 }
 
 export interface ClusterNode {
@@ -401,9 +440,7 @@ export interface ClusterNode {
   readonly slots: readonly SlotRange[];
 }
 
-export interface NodeStatus extends ClusterNode {
-  /** Null for a healthy node. */
-  readonly problem: { readonly label: string; readonly detail: string } | null;
+export interface NodeStatus extends ClusterNode, NodeHealth {
   readonly usage: { readonly keys: number; readonly memory: number; readonly requests: number } | null;
   /** Null if the node does not answer. The fields are those of `DurableState` in src/client/cluster/durable.ts. */
   readonly durable: {
@@ -439,11 +476,9 @@ export interface MigrationStatus extends SlotMove {
   readonly queuedBytes: number;
 }
 
-export interface ClusterStatus {
+export interface ClusterStatus extends Health<NodeStatus> {
   /** As the best informed node reports it. Null unless a controller runs the cluster. */
   readonly controller: ControllerStatus | null;
-  readonly ok: boolean;
-  readonly nodes: NodeStatus[];
   /** Null if not asked for or refused. */
   readonly migrations: MigrationStatus[] | null;
 }

@@ -5,7 +5,7 @@ import { runCommand } from './command.js';
 import { type Api, READING } from './contract.js';
 import { listDifferences } from './differences.js';
 import { addElement, readElement, removeElement, replaceElement } from './element-edits.js';
-import { listMembers, switchOver } from './group.js';
+import { groupStatus, switchOver } from './group.js';
 import type { Endpoint, Input } from './input.js';
 import { createKey, deleteKey, renameKey, setTtl } from './key-edits.js';
 import { countDatabases, listDatabases, measureDatabases, scanKeys } from './keys.js';
@@ -40,7 +40,7 @@ const ENDPOINTS: { [Name in keyof Api]: Endpoint<Name> } = {
   search: searchIndex,
   'sample-sources': sampleSources,
   sample: sampleKeys,
-  group: listMembers,
+  group: groupStatus,
   'switch-over': switchOver,
   differences: listDifferences,
   nodes: listNodes,

@@ -1,4 +1,4 @@
-/** Lists the members of a group, and switches its primary. */
+/** Reports the members of a group, and switches its primary. */
 import { Deadline } from '../../base/deadline.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { sleep } from '../../base/timers.js';
@@ -6,6 +6,7 @@ import { formatAddress } from '../../client/address.js';
 import { NodeError } from '../../client/errors.js';
 import { readInfo } from '../../client/info.js';
 import { HttpError } from '../errors.js';
+import { groupOutage, judgeGroupNode } from './health.js';
 import type { Endpoint } from './input.js';
 import { sendWrite } from './writes.js';
 
@@ -14,16 +15,20 @@ const CATCH_UP_MS = 5000;
 const WAIT_MS = 10_000;
 const POLL_MS = 50;
 
-export const listMembers: Endpoint<'group'> = async (session) => {
+export const groupStatus: Endpoint<'group'> = async (session) => {
   const group = await session.group();
   if (group === null) return null;
-  return group.nodes.map((node) => ({
+  const nodes = group.nodes.map((node) => ({
     id: node.id,
     name: formatAddress(node),
+    myself: node.id === group.myId,
     role: node.role,
+    problem: judgeGroupNode(node, group),
+    isVoter: node.isVoter,
     isServingPrimary: node === group.primary,
-    canTakeOver: group.hasMajority && node.role === 'replica' && node.health === 'up' && node.inSync,
+    canTakeOver: group.hasMajority && node.role === 'replica' && judgeGroupNode(node, group) === null,
   }));
+  return { name: group.name, outage: groupOutage(group), manual: group.manual, nodes };
 };
 
 export const switchOver: Endpoint<'switch-over'> = async (session, input) => {

@@ -15,7 +15,7 @@ import type { Endpoint } from './input.js';
 
 const PAGE_KEYS = 100;
 /** A request ends after this many SCAN calls even without a match, and the console asks again. */
-const MAX_SCAN_CALLS = 50;
+export const MAX_SCAN_CALLS = 50;
 const MAX_SCAN_COUNT = 1000;
 const EXCERPT_BYTES = 16 * 1024;
 

@@ -7,6 +7,7 @@ import { CLIENT_NAME, type LogEntry, MONITORING_COMMAND } from './contract.js';
 import type { Endpoint } from './input.js';
 
 const MAX_CLIENTS = 500;
+const MAX_EXCLUSIONS = 20;
 const MAX_LOG_ENTRIES = 128;
 /** More entries are read than shown, because the console's own entries are left out. */
 const READ_LOG_ENTRIES = 512;
@@ -63,8 +64,17 @@ function mergeHistograms(reply: Value): Record<number, number> {
 
 export const listClients: Endpoint<'clients'> = async (session, input) => {
   const node = await session.connect(input.bytes('node'));
-  const text = String(await node.ask(['CLIENT', 'LIST', ...input.words('filters')]));
-  const lines = text.split('\n').filter((line) => line !== '');
+  const excluded = input.has('excluded') ? input.objects('excluded').map((item) => item.words('filter')) : [];
+  if (excluded.length > MAX_EXCLUSIONS)
+    input.invalid('excluded', `at most ${MAX_EXCLUSIONS} "is not" filters`);
+  // CLIENT LIST keeps only the last NOT-NAME of several, so each exclusion is a list of its own.
+  const lists = await node.askAll(
+    [input.words('filters'), ...excluded].map((args) => ['CLIENT', 'LIST', ...args]),
+  );
+  const [matches, ...others] = lists.map((text) => String(text).match(/[^\n]+/g) ?? []);
+  const idOf = (line: string): string => line.slice(0, line.indexOf(' '));
+  const hidden = new Set(others.flat().map(idOf));
+  const lines = matches!.filter((line) => !hidden.has(idOf(line)));
   return { total: lines.length, clients: lines.slice(0, MAX_CLIENTS).map((line) => parseFields(line, ' ')) };
 };
 

@@ -1,17 +1,19 @@
 /** Reads one page of a value of any type. */
 import { isListedType, KEY_TYPES, type KeyTypeInfo, type ListedType } from '../../base/key-types.js';
-import type { Connection } from '../../client/connection.js';
+import type { Connection, Value } from '../../client/connection.js';
 import { HttpError } from '../errors.js';
 import { countOf, listOf, pairsOf, recordOf } from '../replies.js';
 import { type Bytes, MAX_WHOLE_BYTES, type StreamGroups, type ValuePage } from './contract.js';
 import type { Endpoint } from './input.js';
 import { jsonLength, jsonRows, jsonText } from './json-values.js';
-import { excerpt, openKey, positionRow } from './keys.js';
+import { excerpt, MAX_SCAN_CALLS, openKey, positionRow } from './keys.js';
 import { readSeries } from './series-values.js';
 import { readEstimates } from './sketch-values.js';
 
 const STRING_PAGE_BYTES = 16_000;
 const PAGE_ROWS = 100;
+/** The most pages' worth of elements that one call of a filtered scan visits. */
+const MAX_SCAN_PAGES = 10;
 const PATH_FIELDS = 20;
 const VECTOR_NUMBERS = 8;
 const MAX_GROUPS = 100;
@@ -22,6 +24,8 @@ interface PageRequest {
   readonly node: Connection;
   readonly key: Bytes;
   readonly cursor: string;
+  /** '' for all elements. */
+  readonly pattern: Bytes;
   readonly count: number;
   readonly length: number;
   readonly memory: number | null;
@@ -60,21 +64,46 @@ async function readList({ node, key, cursor, count, length }: PageRequest): Prom
   return { rows, next: nextOffset(start + count, length) };
 }
 
-async function readSortedSet({ node, key, cursor, count, length }: PageRequest): Promise<Rows> {
+/** Scans until it has about `count` matches. A request ends after MAX_SCAN_CALLS even without one. */
+async function scanElements(
+  command: 'HSCAN' | 'SSCAN' | 'ZSCAN',
+  { node, key, cursor, pattern, count }: PageRequest,
+): Promise<{ items: Value[]; next: string | null }> {
+  const wanted = command === 'SSCAN' ? count : 2 * count;
+  const filter = pattern === '' ? [] : ['MATCH', pattern];
+  const maxCalls = pattern === '' ? 1 : MAX_SCAN_CALLS;
+  let items: Value[] = [];
+  let next: string | null = cursor || '0';
+  for (let calls = 1; calls <= maxCalls && next !== null && items.length < wanted; calls++) {
+    const options = ['COUNT', count * Math.min(calls, MAX_SCAN_PAGES), ...filter];
+    const [end, found] = listOf(await node.ask([command, key, next, ...options]));
+    items = items.concat(listOf(found));
+    next = nextCursor(end);
+  }
+  return { items, next };
+}
+
+async function readSortedSet(request: PageRequest): Promise<Rows> {
+  const { node, key, cursor, pattern, count, length } = request;
+  const rowsOf = (items: Value) =>
+    pairsOf(items).map(([member, score]) => ({ label: excerpt(score), values: [excerpt(member)] }));
+  if (pattern !== '') {
+    const { items, next } = await scanElements('ZSCAN', request);
+    return { rows: rowsOf(items), next };
+  }
   const start = offsetOf(cursor);
-  const members = pairsOf(await node.ask(['ZRANGE', key, start, start + count - 1, 'WITHSCORES']));
-  const rows = members.map(([member, score]) => ({ label: excerpt(score), values: [excerpt(member)] }));
+  const rows = rowsOf(await node.ask(['ZRANGE', key, start, start + count - 1, 'WITHSCORES']));
   return { rows, next: nextOffset(start + count, length) };
 }
 
-async function readSet({ node, key, cursor, count }: PageRequest): Promise<Rows> {
-  const [next, members] = listOf(await node.ask(['SSCAN', key, cursor || 0, 'COUNT', count]));
-  const rows = listOf(members).map((member) => ({ label: null, values: [excerpt(member)] }));
-  return { rows, next: nextCursor(next) };
+async function readSet(request: PageRequest): Promise<Rows> {
+  const { items, next } = await scanElements('SSCAN', request);
+  return { rows: items.map((member) => ({ label: null, values: [excerpt(member)] })), next };
 }
 
-async function readHash({ node, key, cursor, count }: PageRequest): Promise<Rows> {
-  const [next, items] = listOf(await node.ask(['HSCAN', key, cursor || 0, 'COUNT', count]));
+async function readHash(request: PageRequest): Promise<Rows> {
+  const { node, key } = request;
+  const { items, next } = await scanElements('HSCAN', request);
   const pairs = pairsOf(items);
   const fields = pairs.map(([field]) => field);
   const ttls =
@@ -84,7 +113,7 @@ async function readHash({ node, key, cursor, count }: PageRequest): Promise<Rows
     values: [excerpt(value)],
     ttlMs: countOf(ttls[i]),
   }));
-  return { rows, next: nextCursor(next) };
+  return { rows, next };
 }
 
 async function readGroups(node: Connection, key: Bytes): Promise<StreamGroups | null> {
@@ -225,9 +254,11 @@ export const readValue: Endpoint<'value'> = async (session, input) => {
   if (!isListedType(type)) return { ...summary, length: 0, rows: [], next: null };
   const length = Number((await lengthOf(type, node, key)) ?? 0);
   const count = Math.max(1, Math.min(PAGE_ROWS, Math.floor((PAGE_BYTES * length) / (memory || 1))));
+  const cursor = input.has('cursorType') && input.bytes('cursorType') !== type ? '' : input.bytes('cursor');
+  const pattern = input.bytes('pattern');
   return {
     ...summary,
     length,
-    ...(await READERS[type].read({ node, key, cursor: input.bytes('cursor'), count, length, memory })),
+    ...(await READERS[type].read({ node, key, cursor, pattern, count, length, memory })),
   };
 };

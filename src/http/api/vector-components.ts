@@ -37,6 +37,8 @@ const CODECS = {
 
 export type ComponentType = keyof typeof CODECS;
 
+export const componentBytes = (type: ComponentType): number => CODECS[type].bytes;
+
 export function decodeVector(type: ComponentType, latin1: string): number[] {
   const { bytes, read } = CODECS[type];
   const buffer = Buffer.from(latin1, 'latin1');

@@ -50,7 +50,7 @@ test('without a majority, every view shows the nodes that do not answer as down'
   const upMetrics = async () =>
     (await http.get('/metrics')).body.match(/(?<=^kvasir_group_node_up.* )\d$/gm)?.sort();
   await expect.poll(upMetrics).toEqual(['0', '0', '1']);
-  expect(await http.api('group')).toMatchObject(nodes.map(() => ({ canTakeOver: false })));
+  expect((await http.api('group')).nodes).toMatchObject(nodes.map(() => ({ canTakeOver: false })));
   expect((await http.api('stats')).info.match(/health=unreachable/g)).toHaveLength(2);
   expect(`${await primary.send('SENTINEL', 'SENTINELS', NAME)}`.match(/s_down/g)).toHaveLength(2);
   const { stdout } = await new ToolProcess([...KVASIR, 'group', 'status', primary.address]).exited;

@@ -59,7 +59,10 @@ test('a replica is ready once it is in sync', async () => {
 test('a node is not ready while its cluster is down', async () => {
   const { get, api } = await startHttpServer({ 'cluster-enabled': true });
   expect(await get('/readyz')).toMatchObject({ status: 503, body: 'cluster down\n' });
-  expect(await api('cluster')).toMatchObject({ ok: false, nodes: [{ myself: true, slots: [] }] });
+  expect(await api('cluster')).toMatchObject({
+    outage: expect.stringMatching(/^No slots are assigned/),
+    nodes: [{ myself: true, slots: [] }],
+  });
 });
 
 test('a node stays ready while another shard is lost, but not in a minority', async () => {
