@@ -79,6 +79,7 @@ export function policyOf({
   return {
     onConflict,
     onUnsupported: skipUnsupported ? 'skip' : 'refuse',
+    unsupportedRemedy: '--skip-unsupported leaves such items out.',
     database: db,
     flush,
     undo,

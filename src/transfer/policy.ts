@@ -6,6 +6,12 @@ export interface DatabasePair {
   readonly to: number;
 }
 
+export interface Wording {
+  /** The title of the step that writes. */
+  readonly step: string;
+  readonly participle: string;
+}
+
 export interface Policy {
   /** For a key or function library that the target already has. */
   readonly onConflict: 'refuse' | 'keep' | 'replace';
@@ -20,10 +26,12 @@ export interface Policy {
   /** A URL names database 0, so the user does not expect a deletion in any other. */
   readonly onlyDatabaseZero?: boolean | undefined;
   /**
-   * Clients may use the target meanwhile. A value then appears whole or not at all, a key that already has the right value is
-   * no conflict, and a difference that a client may have caused is no failure.
+   * Clients may use the target meanwhile. A value then appears whole or not at all, and a key that already has the right value
+   * is no conflict.
    */
   readonly expectsClients?: boolean | undefined;
+  /** For a key that differs in the verification. 'explain' fails only if no client or eviction can be the cause. By default 'fail'. */
+  readonly onDifference?: 'fail' | 'explain';
   /** The target may evict keys, because it has none of its own to lose. */
   readonly allowsEviction?: boolean | undefined;
   /** False: deletes without a copy. */
@@ -32,10 +40,20 @@ export interface Policy {
   readonly undoDir?: string | undefined;
   /** The check lists every finding, and the memory that the keys would take. */
   readonly listsAll?: boolean | undefined;
+  /** What the report calls the transfer. By default it is a copy. */
+  readonly wording?: Wording;
   /** Sentences that name the caller's options. */
   readonly conflictRemedy?: string;
   readonly engineRemedy?: string;
+  readonly unsupportedRemedy?: string;
 }
+
+export const wordingOf = ({ wording }: Policy): Wording =>
+  wording ?? { step: 'Copying', participle: 'copied' };
+
+/** The message that refuses unsupported data. */
+export const refusalOf = (reason: string, { unsupportedRemedy }: Policy): string =>
+  unsupportedRemedy === undefined ? reason : `${reason} ${unsupportedRemedy}`;
 
 export const deletes = ({ flush, onConflict }: Policy): boolean => flush === true || onConflict === 'replace';
 

@@ -10,6 +10,12 @@ import { libraryConflict, libraryName } from './server/library.js';
 import type { RdbFile } from './sources/rdb-file.js';
 import { Transfer } from './transfer.js';
 
+const RESTORE: Partial<Policy> = {
+  expectsClients: true,
+  onDifference: 'explain',
+  wording: { step: 'Restoring', participle: 'restored' },
+};
+
 /** Checks the files against the target, and prints the plan. It writes nothing. @throws ToolError */
 export async function planRestore(
   file: RdbFile,
@@ -19,7 +25,7 @@ export async function planRestore(
 ): Promise<Transfer> {
   // This restore may need such a name itself, and the two values would mix.
   const finished = file.filter(({ kind, key }) => kind !== 'key' || !isUnfinishedKey(key));
-  const transfer = await Transfer.check(finished, target, { ...policy, expectsClients: true }, report);
+  const transfer = await Transfer.check(finished, target, { ...policy, ...RESTORE }, report);
   const { plan } = transfer;
   report.step(`Plan for restoring ${describeContents(plan)}:`);
   if (policy.flush) report.line(`  Deleted first: ${counted((await target.keyCounts()).keys, 'key')}`);

@@ -10,7 +10,7 @@ import { RefusalError, ToolError } from '../client/errors.js';
 import type { DataRecord } from '../native/import.js';
 import { type CopyPlan, preflight } from './check/preflight.js';
 import { firstFailure, type Replication } from './follow/replication.js';
-import { deletes, type Policy } from './policy.js';
+import { deletes, type Policy, wordingOf } from './policy.js';
 import { Findings, interleaved, type Report } from './report.js';
 import { type Safeguard, UndoCopy } from './save/undo-copy.js';
 import {
@@ -233,13 +233,13 @@ export class Transfer {
       await libraries.write(library);
     }
     await libraries.retryRefused();
-    const refusal = [...libraries.refusals.values()].find(({ code }) => code !== 'OOM');
-    if (refusal !== undefined && this.policy.onUnsupported !== 'fail-last') throw refusal;
+    const refusal = [...libraries.refusals.values()].find(({ reason }) => reason !== 'memory');
+    if (refusal !== undefined && this.policy.onUnsupported !== 'fail-last') throw refusal.error;
   }
 
   async #write(writer: Writer): Promise<void> {
     const { report } = this;
-    const advance = this.#startProgress(this.policy.expectsClients ? 'Restoring' : 'Copying');
+    const advance = this.#startProgress(wordingOf(this.policy).step);
     await (this.#replication?.copy(writer, advance) ?? this.#copyOnce(writer, advance));
     await writer.libraries.retryRefused();
     report.ok(
@@ -290,10 +290,9 @@ export class Transfer {
       replication.showStatus();
       await replication.catchUp();
     }
+    const explains = policy.onDifference === 'explain';
     const lines: string[] = [];
-    const differences = new Findings((line) =>
-      policy.expectsClients ? lines.push(line) : report.error(line),
-    );
+    const differences = new Findings((line) => (explains ? lines.push(line) : report.error(line)));
     const { compared, notCompared, warnings } = await verify({
       source,
       writer,
@@ -305,13 +304,12 @@ export class Transfer {
     await this.#requireNoEvictions();
     for (const line of warnings) report.warning(line);
     if (differences.count > 0) {
-      if (!policy.expectsClients)
-        throw new ToolError(`Verification failed. Differences: ${differences.count}.`);
+      if (!explains) throw new ToolError(`Verification failed. Differences: ${differences.count}.`);
       await this.#explainDifferences(lines, differences.count, before, writer);
     }
     this.#requireNoRefusals(writer);
     this.#phase = 'verified';
-    if (!policy.expectsClients) {
+    if (!explains) {
       report.ok(`Verified: ${new Intl.ListFormat('en-GB').format(compared)} are equal.`);
       report.line(`Not compared: ${notCompared.join('; ')}.`);
     }
@@ -374,9 +372,9 @@ export class Transfer {
   #requireNoRefusals({ libraries, indexes, unsupported }: Writer): void {
     const { policy, report } = this;
     const failures: string[] = [];
-    for (const [library, { message, reply }] of libraries.refusals) {
-      const line = `Function library '${libraryName(library)}' is not ${policy.expectsClients ? 'restored' : 'copied'}. ${message}`;
-      if (policy.onConflict === 'keep' && reply.message.endsWith('already exists')) report.warning(line);
+    for (const [library, refusal] of libraries.refusals) {
+      const line = `Function library '${libraryName(library)}' is not ${wordingOf(policy).participle}. ${refusal.error.message}`;
+      if (policy.onConflict === 'keep' && refusal.reason === 'conflict') report.warning(line);
       else failures.push(line);
     }
     if (policy.onUnsupported === 'fail-last') {

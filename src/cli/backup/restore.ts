@@ -259,7 +259,7 @@ async function writeDirectory(dir: string, job: Job): Promise<void> {
         const writer = new Writer(target, policyOf({}), { deletions: null, isFollowing: false, report });
         const selected = options.db === undefined ? file : file.confine(options.db);
         for await (const records of selected.records(true)) await writer.write(records);
-        for (const refusal of writer.libraries.refusals.values()) throw refusal;
+        for (const { error } of writer.libraries.refusals.values()) throw error;
       });
       return install(server);
     }).finally(() => file.close());

@@ -7,7 +7,7 @@ import { addressOf, parseGroup } from '../../client/cluster/group.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { requireDataServer } from '../../client/info.js';
 import type { DataRecord } from '../../native/import.js';
-import { deletes, type Policy } from '../policy.js';
+import { deletes, type Policy, refusalOf } from '../policy.js';
 import { Findings, type Report } from '../report.js';
 import type { Deployment } from '../server/deployment.js';
 import { describeKey, hasExpired, NO_DEADLINE } from '../server/key-state.js';
@@ -138,7 +138,7 @@ export async function preflight(
   obstacles.push(...((await targetCheck?.obstacles()) ?? []), ...(memory?.obstacles ?? []));
   for (const doubt of memory?.doubts ?? []) report.warning(doubt);
   if (unsupported.count > 0 && refusesUnsupported)
-    obstacles.push(`Unsupported items: ${unsupported.count}. --skip-unsupported leaves them out.`);
+    obstacles.push(refusalOf(`Unsupported items: ${unsupported.count}.`, policy));
   if (conflicts.count > 0)
     obstacles.push(
       `Already on the target: ${conflicts.count}. ${policy.conflictRemedy ?? '--replace overwrites them.'}`,

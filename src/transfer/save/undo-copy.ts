@@ -127,7 +127,7 @@ async function writeCopy(
   const url = `${access.tls ? 'rediss://' : ''}${formatAddress(address)}`;
   const db = target.confinement?.db;
   return [
-    `The undo copy has ${counted(keys, 'key')}, and takes ${megabytes(sizeOf(directory))} in ${shellWord(directory)}`,
+    `The undo copy has ${counted(keys, 'key')}, and takes ${megabytes(directoryBytes(directory))} in ${shellWord(directory)}`,
     ...(source === undefined
       ? []
       : [`A flush can empty the source's file. It is also there, as ${shellWord(source)}`]),
@@ -136,7 +136,7 @@ async function writeCopy(
   ].join('\n');
 }
 
-const sizeOf = (directory: string): number =>
+const directoryBytes = (directory: string): number =>
   readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .map((name) => statSync(join(directory, name)))
     .reduce((sum, entry) => sum + (entry.isFile() ? entry.size : 0), 0);

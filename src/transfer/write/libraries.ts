@@ -4,9 +4,20 @@ import { RefusalError, ToolError } from '../../client/errors.js';
 import type { Deployment } from '../server/deployment.js';
 import { copyLibrary, libraryConflict } from '../server/library.js';
 
+interface Refusal {
+  /** 'conflict' if the target has a library or a function of that name. */
+  readonly reason: 'conflict' | 'memory' | 'other';
+  readonly error: RefusalError;
+}
+
+function refusalFrom(error: RefusalError): Refusal {
+  if (error.code === 'OOM') return { reason: 'memory', error };
+  return { reason: error.reply.message.endsWith('already exists') ? 'conflict' : 'other', error };
+}
+
 export class LibraryWriter {
   /** By the library's source. */
-  readonly refusals = new Map<string, RefusalError>();
+  readonly refusals = new Map<string, Refusal>();
   /** The target's libraries before the first one was copied. */
   #own: Promise<Set<string>> | null = null;
   /** Every shard of a source repeats its libraries. */
@@ -44,7 +55,7 @@ export class LibraryWriter {
     } catch (error) {
       if (!(error instanceof RefusalError)) throw error;
       // A server can hold a library that it would not load, such as JavaScript with js-functions-enabled no.
-      if (!(await target.holdsLibrary(library))) this.refusals.set(library, error);
+      if (!(await target.holdsLibrary(library))) this.refusals.set(library, refusalFrom(error));
     }
   }
 }

@@ -5,7 +5,7 @@ import type { Argument } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
-import type { Policy } from '../policy.js';
+import { type Policy, refusalOf } from '../policy.js';
 import { Findings, type Report } from '../report.js';
 import type { Deployment, KeyRequest } from '../server/deployment.js';
 import { hasRoomFor } from '../server/eviction-guard.js';
@@ -115,8 +115,7 @@ export class Writer {
 
   /** Records that something is left out. @throws ToolError unless that was allowed */
   skip(reason: string, name?: KeyName): void {
-    if (this.policy.onUnsupported === 'refuse')
-      throw new ToolError(`${reason} --skip-unsupported leaves it out.`);
+    if (this.policy.onUnsupported === 'refuse') throw new ToolError(refusalOf(reason, this.policy));
     if (name !== undefined) {
       if (this.isSkipped(name)) return;
       this.skippedKeys(name.db).add(name.key);
