@@ -263,7 +263,8 @@ export class EmbeddedServer extends EventEmitter<{
     const run = this.#run;
     if (run === undefined) throw closedError();
     const client = run.clients[owner];
-    if (client?.isUsable()) return client;
+    client?.settleIfClosed();
+    if (client?.isOpen) return client;
     run.clients[owner] = new LocalClient(
       {
         started: run.instance.endpoint === undefined ? run.started : undefined,

@@ -1,9 +1,10 @@
 /** Implements the core of src/shard/core.ts on a real server, for a cluster and a group. */
 
+import { ifAccessible } from '../base/errno.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
-import { filesOf, sealOf, unlessUnreadable } from '../persistence/file-marks.js';
+import { filesOf, sealOf } from '../persistence/file-marks.js';
 import type { Rdb } from '../persistence/rdb.js';
 import { newId } from '../replication/history.js';
 import type { Replication } from '../replication/replication.js';
@@ -34,7 +35,7 @@ export function flushData({
   rdb.flushed();
 }
 
-const sealIfReadable = (paths: readonly Buffer[]): string | null => unlessUnreadable(() => sealOf(paths));
+const sealIfReadable = (paths: readonly Buffer[]): string | null => ifAccessible(() => sealOf(paths)) ?? null;
 
 function loadedFile({ aof, config, native, rdb, replication }: CoreDependencies): LoadedFile | null {
   const common = { hasKeys: native.cluster.hasKeys(), hasPlainTail: false, isSyncFile: false, resume: null };

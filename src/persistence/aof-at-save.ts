@@ -2,6 +2,8 @@
  * Brings the writes that a snapshot has to the disk in the AOF too, before the snapshot is installed. Otherwise a power loss
  * could leave the record naming an AOF that is behind it.
  */
+
+import { ifAccessible } from '../base/errno.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Cancel } from '../base/file-steps.js';
 import type { AofBinding } from '../native/aof.js';
@@ -9,7 +11,6 @@ import type { HeaderField } from '../native/rdb.js';
 import { aofName, findAof, type Place } from './choice/facts.js';
 import { headerFields } from './choice/rdb-header.js';
 import type { Coverage } from './data-directory.js';
-import { unlessUnreadable } from './file-marks.js';
 
 const POLL_MS = 2;
 
@@ -24,7 +25,7 @@ export class AofAtSave {
   constructor(place: Place, writer: AofBinding | null, isAofOfAnother: boolean) {
     this.#source = writer ?? 'off';
     writer?.startSync();
-    const { seal = 'none', baseSeal = 'none' } = unlessUnreadable(() => findAof(place)) ?? {};
+    const { seal = 'none', baseSeal = 'none' } = ifAccessible(() => findAof(place)) ?? {};
     this.header = headerFields(
       { wasOn: writer?.state().error === 0, seal, baseSeal },
       isAofOfAnother ? '' : aofName(place),

@@ -6,6 +6,7 @@
  */
 import { basename } from 'node:path';
 import { check } from '../base/check.js';
+import { ifAccessible } from '../base/errno.js';
 import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import { tempTagFor } from '../config/directory.js';
@@ -17,7 +18,7 @@ import { findAof, type Place, placeOf } from './choice/facts.js';
 import type { DataDirectory } from './data-directory.js';
 import { createLike } from './file-access.js';
 import { sizeOf } from './file-contents.js';
-import { type AofPaths, unlessUnreadable } from './file-marks.js';
+import type { AofPaths } from './file-marks.js';
 import type { AofMode } from './rewrite-schedule.js';
 import { holdTemporaryFile } from './temporary-files.js';
 
@@ -231,7 +232,7 @@ export class AofStore {
     const { files } = this;
     const name = this.#name;
     if (!files.singleFileExists) return;
-    const found = unlessUnreadable(() => findAof(this.#place));
+    const found = ifAccessible(() => findAof(this.#place));
     if (found?.paths[0] !== files.absolute(name).toString('latin1')) return;
     if (!this.#commit(Manifest.upgraded(name))) throw new AofFatal();
     const directory = this.#config.str('appenddirname');

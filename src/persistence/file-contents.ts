@@ -1,7 +1,7 @@
 /** Tells whether a data file or directory holds anything, without loading it. */
 import { accessSync, constants, readdirSync, statSync } from 'node:fs';
 import { toPath } from '../base/bytes.js';
-import { errorCode } from '../base/errno.js';
+import { errorCode, ifAccessible } from '../base/errno.js';
 import { openAddon } from '../native/addon.js';
 
 /** An RDB file without keys and functions is far smaller. */
@@ -15,11 +15,7 @@ export function hasData(path: string, size: number): boolean {
 }
 
 export function sizeOf(path: string): number | undefined {
-  try {
-    return statSync(toPath(path)).size;
-  } catch {
-    return undefined;
-  }
+  return ifAccessible(() => statSync(toPath(path)).size);
 }
 
 /** Empty if the directory cannot be listed. */

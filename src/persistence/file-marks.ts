@@ -2,7 +2,6 @@
 
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
-import { errorCode } from '../base/errno.js';
 
 export interface AofPaths {
   readonly base: Buffer | null;
@@ -65,14 +64,4 @@ export const filesOf = ({ base, increments }: AofPaths): Buffer[] => [
 export function markOfAof({ base, sequence, increments }: AofPaths): AofMark {
   const length = increments.reduce((sum, path) => sum + lengthOf(path), 0);
   return { id: `${sequence}-${sealOf(base === null ? [] : [base])}`, length };
-}
-
-/** Null if a file cannot be read, as after its directory was renamed. */
-export function unlessUnreadable<T>(read: () => T): T | null {
-  try {
-    return read();
-  } catch (error) {
-    if (errorCode(error) === undefined) throw error;
-    return null;
-  }
 }

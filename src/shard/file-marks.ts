@@ -1,14 +1,15 @@
 /** What the record of a copy needs to know of an AOF's files. */
 
-import { type AofPaths, lengthOf, markOfAof, tailOf, unlessUnreadable } from '../persistence/file-marks.js';
+import { ifAccessible } from '../base/errno.js';
+import { type AofPaths, lengthOf, markOfAof, tailOf } from '../persistence/file-marks.js';
 import type { FileMark } from './copy.js';
 
 /** A batch that a crash has cut short is taken to be smaller than this. */
 const MAX_TORN_BYTES = 16 * 2 ** 20;
 
 export function aofMarkOf(paths: AofPaths): FileMark | null {
-  const mark = unlessUnreadable(() => markOfAof(paths));
-  return mark && { format: 'aof', ...mark };
+  const mark = ifAccessible(() => markOfAof(paths));
+  return mark === undefined ? null : { format: 'aof', ...mark };
 }
 
 /**
@@ -24,5 +25,5 @@ export function hasPlainTail({ increments }: AofPaths, offset: number): boolean 
     const at = tail.lastIndexOf(annotation);
     return (at < 0 && tail.length === MAX_TORN_BYTES) || tail.includes('\r\nSELECT\r\n', Math.max(0, at));
   };
-  return unlessUnreadable(check) ?? true;
+  return ifAccessible(check) ?? true;
 }

@@ -71,12 +71,15 @@ export class LocalClient {
   }
 
   /** If false, every pending request has been settled, and the client must not be used again. */
-  isUsable(): boolean {
-    if (!this.#closed && this.#channel?.isOpen() === false) {
-      this.#settle();
-      this.#closed = true;
-    }
+  get isOpen(): boolean {
     return !this.#closed;
+  }
+
+  /** Ends the client if the server has closed its connection. The replies that have arrived are delivered first. */
+  settleIfClosed(): void {
+    if (this.#closed || this.#channel?.isOpen() !== false) return;
+    this.#settle();
+    this.#closed = true;
   }
 
   send(request: Request, asBuffers: boolean, resolve: Waiter['resolve'], reject: Waiter['reject']): void {
