@@ -12,7 +12,7 @@ import { openAddon } from '../native/addon.js';
 import { endsOf } from '../native/tcp-ends.js';
 import { type AccessOptions, addTlsOptions, endpointOf, parseServer } from './access.js';
 import { runTool } from './exit-code.js';
-import type { Terminal } from './server.js';
+import type { Terminal } from './terminal.js';
 
 /**
  * Listen on loopback only. The server sees this process as its client, so listening on another address would

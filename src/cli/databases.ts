@@ -16,8 +16,8 @@ import {
 import { positive } from './arguments.js';
 import { runTool } from './exit-code.js';
 import { groupPrimary } from './group/status.js';
-import type { Terminal } from './server.js';
 import { hasFailed, hasSucceeded, Servers } from './shell/diagnostics/servers.js';
+import type { Terminal } from './terminal.js';
 
 /** By title. */
 const COLUMNS = {

@@ -1,7 +1,6 @@
 /** The `kvasir` program and its subcommands. `kvasir server` and `kvasir container` start from server-command.ts instead. */
 
-import { Command } from 'commander';
-import { KVASIR_VERSION, VALKEY_VERSION } from '../base/version.js';
+import type { Command } from 'commander';
 import { addBackupCommand } from './backup/command.js';
 import { runCheckAof } from './check-aof.js';
 import { runCheckRdb } from './check-rdb.js';
@@ -11,20 +10,13 @@ import { addDatabasesCommand } from './databases.js';
 import { addFunctionsCommand } from './functions/command.js';
 import { addGroupCommand } from './group/command.js';
 import { addImportCommand } from './import/command.js';
-import { continueAfterOutputError } from './output-errors.js';
-import { hideSecretArguments } from './process/title.js';
 import { addReadyCommand } from './ready.js';
-import { processTerminal, type Terminal } from './server.js';
+import { createRoot } from './root.js';
 import { addShellCommand } from './shell/command.js';
+import { processTerminal, type Terminal } from './terminal.js';
 
 export function createProgram(terminal: Terminal = processTerminal): Command {
-  const kvasir = new Command('kvasir')
-    .description('A Valkey-compatible in-memory data store for Node.js.')
-    .version(`kvasir ${KVASIR_VERSION} (Valkey ${VALKEY_VERSION})`, '-v, --version', 'print the version')
-    .helpOption('--help', 'print help')
-    .configureOutput({ writeOut: terminal.out, writeErr: terminal.err })
-    .enablePositionalOptions()
-    .showHelpAfterError();
+  const kvasir = createRoot(terminal);
 
   const addServerCommand = (name: string, description: string): Command =>
     kvasir
@@ -72,18 +64,4 @@ export function createProgram(terminal: Terminal = processTerminal): Command {
   addReadyCommand(kvasir, terminal);
 
   return kvasir;
-}
-
-export async function kvasirMain(argv: readonly string[]): Promise<void> {
-  hideSecretArguments(/^[a-z][a-z-]*$/.test(argv[2] ?? '') ? `kvasir ${argv[2]}` : 'kvasir', argv.slice(2));
-  continueAfterOutputError();
-  const program = createProgram();
-  await program.parseAsync(isShortHelp(program, argv.slice(2)) ? argv.with(-1, '--help') : argv);
-}
-
-/** `-h` asks for help only if nothing but command names precede it and nothing follows. Otherwise it names a host. */
-function isShortHelp(command: Command, [first, ...rest]: readonly string[]): boolean {
-  if (rest.length === 0) return first === '-h';
-  const subcommand = command.commands.find((one) => one.name() === first);
-  return subcommand !== undefined && isShortHelp(subcommand, rest);
 }

@@ -1,6 +1,7 @@
 import { inContainer, serverArguments } from './container.js';
 import { hideSecretArguments } from './process/title.js';
-import { processTerminal, reportStartFailure, runServer, type Serve, type Terminal } from './server.js';
+import { reportStartFailure, runServer, type Serve } from './server.js';
+import { processTerminal, type Terminal } from './terminal.js';
 
 /** The entry point of `kvasir server` and `kvasir container`. `argv[2]` is that word. */
 export async function serverCommandMain(

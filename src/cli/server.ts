@@ -4,7 +4,6 @@
  * over to `serve`.
  */
 
-import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { VALKEY_VERSION, versionLine } from '../base/version.js';
 import { AddonError } from '../native/load.js';
@@ -16,6 +15,7 @@ import { continueAfterOutputError } from './output-errors.js';
 import { runSystemChecks } from './process/system-checks.js';
 import { hideSecretArguments } from './process/title.js';
 import { parseServerArgs, SERVER_USAGE } from './server-args.js';
+import { processTerminal, type Terminal } from './terminal.js';
 
 /** The inputs for starting a server. */
 export interface ServerStart {
@@ -47,19 +47,6 @@ export interface ServerStart {
 
 /** Starts the server; resolves when it is up (the process then lives on), rejects when it cannot start. */
 export type Serve = (start: ServerStart) => Promise<void>;
-
-export interface Terminal {
-  out: (text: string) => void;
-  err: (text: string) => void;
-  /** All of standard input. */
-  stdin: () => string;
-}
-
-export const processTerminal: Terminal = {
-  out: (text) => process.stdout.write(text),
-  err: (text) => process.stderr.write(text),
-  stdin: () => readFileSync(0, 'latin1'),
-};
 
 const MEMORY_TEST_PASSES = 50;
 

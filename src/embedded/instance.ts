@@ -13,6 +13,7 @@ import { type Callers, makeCallers, wouldBlock } from './calls/synchronous.js';
 import { closedError } from './errors.js';
 import { configureEmbedded, type DirectiveLine, type EmbeddedSetup } from './options.js';
 import { ReplicaWatch } from './replica-watch.js';
+import { reportStart } from './start-listener.js';
 import { type ClockSetting, SYSTEM_CLOCK } from './testing/clock-setting.js';
 import type { AskKit } from './testing/control.js';
 import { Kit } from './testing/kit.js';
@@ -132,6 +133,7 @@ export class LocalInstance implements Instance {
     const { endpoint } = this;
     if (endpoint === undefined) throw (await this.stopped) ?? closedError();
     this.#kit.state.started();
+    reportStart();
     return endpoint;
   }
 

@@ -37,7 +37,7 @@ export class WorkerInstance implements Instance {
   constructor(spec: InstanceSpec, usesFiles: boolean, onReplicaState: ReplicaListener) {
     this.#usesFiles = usesFiles;
     // The application's loaders and flags, such as --input-type, do not apply to this file.
-    this.#worker = new Worker(join(packageRoot, 'dist/bundle/embedded/worker.js'), {
+    this.#worker = new Worker(join(packageRoot, 'dist/bundle/library-worker.cjs'), {
       workerData: spec,
       execArgv: [],
     });

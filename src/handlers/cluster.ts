@@ -15,7 +15,7 @@ import { SLOTS } from '../base/slots.js';
 import type { Cluster } from '../cluster/cluster.js';
 import type { Refusal } from '../cluster/gossip/commands.js';
 import { RECOVERING } from '../cluster/gossip/failover/recovery.js';
-import { type Answer, SYNTAX, wrongClientError } from '../cluster/migration/migrations.js';
+import { type Answer, SYNTAX, wrongClientError } from '../cluster/migration/answers.js';
 import { rangesText } from '../cluster/migration/ranges.js';
 import { Pending } from '../cluster/pending.js';
 import type { Outcome, TopologyCommands } from '../cluster/topology.js';

@@ -59,9 +59,15 @@ export class Programs {
       uncounted: this.execution.uncounted,
       mayRun: (argv) => native.scripts.mayRun(argv),
     };
-    const lua = new LuaEngine(calls, this.execution.tick);
-    const configure = () => lua.allowInsecure(deps.config.bool('lua-enable-insecure-api'));
-    configure();
+    // Created on first use, because its globals and libraries would add to every start.
+    let luaEngine: LuaEngine | undefined;
+    const configure = () => luaEngine?.allowInsecure(deps.config.bool('lua-enable-insecure-api'));
+    const lua = (): LuaEngine => {
+      if (luaEngine !== undefined) return luaEngine;
+      luaEngine = new LuaEngine(calls, this.execution.tick);
+      configure();
+      return luaEngine;
+    };
     deps.config.onChange((names) => {
       if (names.includes('lua-enable-insecure-api')) configure();
     });
@@ -69,7 +75,7 @@ export class Programs {
     this.#table = new ProgramTable(native);
     this.scripts = new Scripts(this.#table, this.retained, {
       isCertainlyValid,
-      compile: (source) => this.execution.compile('script', () => lua.compileScript(source)),
+      compile: (source) => this.execution.compile('script', () => lua().compileScript(source)),
     });
     const limit = () => this.scripts.limitEvaluated(evalMemoryLimit(deps.config));
     limit();
@@ -90,7 +96,7 @@ export class Programs {
       () => deps.config.choice('js-functions-enabled'),
     );
     this.functions = new Functions(native, log, deps.commands, this.#table, this.execution, this.retained, [
-      lua,
+      { name: 'LUA', isText: false, loadLibrary: (source) => lua().loadLibrary(source) },
       js,
     ]);
   }

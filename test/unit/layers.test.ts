@@ -24,11 +24,12 @@ const LAYERS = [
   ['server'],
   ['embedded'],
   ['index.ts', 'cli', 'console'],
+  ['library'],
 ];
 
 /** The same for the subfolders of these folders. The files beside them are shared helpers and entry points. */
 const INNER_LAYERS: Record<string, string[][]> = {
-  cli: [['process'], ['launch', 'shell'], ['cluster'], ['functions', 'group', 'import'], ['backup']],
+  cli: [['process'], ['shell'], ['launch'], ['cluster'], ['functions', 'group', 'import'], ['backup']],
   transfer: [['server'], ['save'], ['write'], ['check', 'follow'], ['sources']],
 };
 

@@ -1,4 +1,5 @@
-/** Compares the time to the first reply, and the memory of an idle server, with Valkey. */
+/** Compares the time to the first reply, and the memory of an idle server, with Valkey, and the library's and tools' starts with a bare Node. */
+import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ModeSettings } from '../options.js';
 import { markdownTable, provenance, publish, significant, versions } from '../report/format.js';
@@ -34,7 +35,54 @@ async function measure(
   }
 }
 
-export async function startBench({ programs, cores, rounds, seconds, folder }: ModeSettings): Promise<void> {
+/** A run is short and varies much, so each round has several. */
+const RUNS_PER_ROUND = 5;
+
+/** The CPU time of a run of Node in ms, on all of its threads. */
+function cpuTimeOf(args: readonly string[], core: number, cwd: string): number {
+  const timed = ['bash', '-c', 'TIMEFORMAT="%3U %3S"; time "$@"', 'bash', process.execPath, ...args];
+  const env = { ...process.env, LC_ALL: 'C' };
+  const { status, stderr } = spawnSync('taskset', ['-c', `${core}`, ...timed], {
+    cwd,
+    env,
+    encoding: 'utf8',
+  });
+  if (status !== 0) throw new Error(`node ${args.join(' ')}: ${stderr}`);
+  const [user, system] = stderr.trim().split(/\s/).slice(-2);
+  return (Number(user) + Number(system)) * 1000;
+}
+
+async function measureShortRuns({ programs, cores, rounds, root }: ModeSettings): Promise<string> {
+  const httpPort = await freePort();
+  const server = await BenchServer.start(programs[0]!, cores[0], ['--http-port', `${httpPort}`]);
+  try {
+    const embed = `import { createServer } from 'kvasir';
+      const server = createServer(); await server.listen(); await server.close();`;
+    const runs = Object.entries({
+      '`node -e 0`': ['-e', '0'],
+      'Import, `listen()` and `close()`': ['--input-type=module', '-e', embed],
+      '`kvasir cli ping`': ['bin/kvasir', 'cli', '-p', `${server.port}`, 'ping'],
+      '`kvasir ready`': ['bin/kvasir', 'ready', `http://127.0.0.1:${httpPort}`],
+    });
+    const runAll = () => runs.map(([, args]) => cpuTimeOf(args, cores[1], root));
+    // Fills the code caches.
+    runAll();
+    const samples = Array.from({ length: rounds * RUNS_PER_ROUND }, runAll);
+    const medianOf = (i: number) => median(samples.map((times) => times[i]!));
+    return markdownTable(
+      runs.map(([title], i) => ({
+        [`Program, median of ${samples.length} alternating runs`]: title,
+        'CPU time, ms': significant(medianOf(i)),
+        'Over a bare Node': significant(medianOf(i) / medianOf(0)),
+      })),
+    );
+  } finally {
+    server.kill();
+  }
+}
+
+export async function startBench(settings: ModeSettings): Promise<void> {
+  const { programs, cores, rounds, seconds, folder } = settings;
   // Node would parse these certificates before it runs any program.
   delete process.env.NODE_EXTRA_CA_CERTS;
   const rows = [];
@@ -57,5 +105,6 @@ export async function startBench({ programs, cores, rounds, seconds, folder }: M
     `${provenance('--start')}; ${versions(programs)}, in that order. Medians of ${rounds} starts on one core, ` +
       `without data, after one start that is not counted. The time runs from the spawn to the reply to PING. Memory is read ${seconds} s later, after one INFO.`,
     markdownTable(rows),
+    await measureShortRuns(settings),
   ]);
 }

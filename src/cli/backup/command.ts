@@ -3,10 +3,10 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { compileCached } from '../../base/code-cache.js';
 import { packageRoot } from '../../base/package-root.js';
 import { addAccessOptions } from '../access.js';
 import { positive } from '../arguments.js';
-import { compileCached } from '../launch/code-cache.js';
 import { addDatabaseOption, addUndoOptions } from '../transfer-options.js';
 import type { ListOptions } from './list.js';
 import type { NowOptions } from './now.js';
@@ -100,7 +100,7 @@ async function withTools(
   use: 'list' | 'load' | 'now',
   run: (tools: typeof import('./tools.js')) => Promise<void>,
 ): Promise<void> {
-  const file = join(packageRoot, 'dist/bundle/backup-tools.js');
+  const file = join(packageRoot, 'dist/bundle/backup-tools.cjs');
   const { script, saveCache } = compileCached(file, use);
   await run(script.runInThisContext()(createRequire(file), file));
   if (!process.exitCode) saveCache();

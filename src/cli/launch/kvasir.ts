@@ -1,5 +1,6 @@
-/** The bundle of the tools: `kvasir` with any command but `server` and `container`. */
-import { kvasirMain } from '../main.js';
+/** The bundle of the tools that have none of their own. */
+import { createProgram } from '../main.js';
+import { runProgram } from '../root.js';
 import type { Main } from './launch.js';
 
-export const main: Main = (started) => kvasirMain(process.argv).then(started);
+export const main: Main = (started) => runProgram(createProgram(), process.argv).then(started);

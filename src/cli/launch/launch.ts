@@ -4,7 +4,7 @@
  */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { compileCached } from './code-cache.js';
+import { compileCached } from '../../base/code-cache.js';
 import { growYoungGenerationAtOnce, limitHeapGrowth } from './heap-growth.js';
 import { exitOnEarlySignals } from './init-signals.js';
 import { disableMemoryReducer } from './memory-reducer.js';
@@ -13,22 +13,17 @@ import { execWithSemiSpace, freeSemiSpaceOfWorkers, scavengeEarly } from './semi
 /** An export of a bundle. It calls `started` once, when the code that such a run typically needs has run. */
 export type Main = (started: () => void) => Promise<void>;
 
-/** Node's own code cache is invalid once a V8 flag has changed, so the modules that every run needs are loaded before that. */
-const COMMON_MODULES = ['node:crypto', 'node:net', 'node:perf_hooks', 'node:tty'];
+const COMMON_MODULES = ['crypto', 'net', 'perf_hooks', 'tty'];
 /** Node's exit code for a top-level await that never settles. */
 const UNFINISHED = 13;
 
+/** Node's own code cache is invalid once a V8 flag has changed, so the modules that every run needs are loaded before that. */
+function loadBeforeFlags(...modules: string[]): void {
+  for (const name of modules) process.getBuiltinModule(name);
+}
+
 function launch(bundle: string, entry: string, use: string, onStarted?: () => void): void {
-  const file = join(__dirname, bundle);
-  for (const name of COMMON_MODULES) require(name);
-  disableMemoryReducer();
-  if (bundle === 'kvasir-server.js') {
-    limitHeapGrowth();
-    scavengeEarly();
-    freeSemiSpaceOfWorkers();
-  } else if (use === 'cli') {
-    growYoungGenerationAtOnce();
-  }
+  const file = join(__dirname, `${bundle}.cjs`);
   const { script, saveCache } = compileCached(file, use);
   const main: Main = script.runInThisContext()(createRequire(file), file)[entry];
 
@@ -46,10 +41,19 @@ function launch(bundle: string, entry: string, use: string, onStarted?: () => vo
 const serverUse = (): string =>
   process.argv.some((word) => word.includes('cluster')) ? 'cluster' : 'server';
 
+function launchServerBundle(entry: string, use: string, onServing?: () => void): void {
+  loadBeforeFlags(...COMMON_MODULES);
+  disableMemoryReducer();
+  limitHeapGrowth();
+  scavengeEarly();
+  freeSemiSpaceOfWorkers();
+  launch('kvasir-server', entry, use, onServing);
+}
+
 /** Runs `kvasir-server`. */
 export function launchServer(onServing?: () => void): void {
   execWithSemiSpace();
-  launch('kvasir-server.js', 'main', serverUse(), onServing);
+  launchServerBundle('main', serverUse(), onServing);
 }
 
 /** Runs `kvasir`. */
@@ -58,8 +62,15 @@ export function launchTools(): void {
   if (command === 'server' || command === 'container') {
     execWithSemiSpace();
     if (process.pid === 1) exitOnEarlySignals();
-    launch('kvasir-server.js', 'commandMain', command === 'server' ? serverUse() : command);
+    launchServerBundle('commandMain', command === 'server' ? serverUse() : command);
+  } else if (command === 'cli' && !process.argv.some((word) => word.startsWith('--cluster'))) {
+    loadBeforeFlags('net');
+    disableMemoryReducer();
+    growYoungGenerationAtOnce();
+    launch('kvasir-cli', 'main', command);
   } else {
-    launch('kvasir.js', 'main', /^[a-z-]+$/.test(command) ? command : 'other');
+    loadBeforeFlags(...COMMON_MODULES);
+    disableMemoryReducer();
+    launch('kvasir', 'main', /^[a-z-]+$/.test(command) ? command : 'other');
   }
 }

@@ -1,10 +1,12 @@
 /** What `ps` shows to every user of the machine: the process's name, and none of the passwords among its arguments. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { isSensitive } from '../../config/config.js';
 
 /** Password options of the tools, ACL rules, and URLs with credentials. */
 const SECRET_ARGUMENT =
   /^-[a-z]*a|^--(?:source-|target-|(?:cluster-)?from-)?(?:pass|password|user)\b|:\/\/.*@|^auth2?$|^setuser$/is;
+/** The sensitive parameters. Building their table would add a tenth to a run of `kvasir cli`, so a test compares this with it. */
+const SECRET_PARAMETER =
+  /^(?:--)?(?:requirepass|(?:primary|master)(?:auth|user)|\w[\w-]*-pass(?:word)?|backup-to)(?![\w-])/i;
 
 let original: string | undefined;
 
@@ -14,8 +16,8 @@ export function originalCommandLine(): string {
   return original;
 }
 
-function isSecret(argument: string): boolean {
-  return SECRET_ARGUMENT.test(argument) || isSensitive(/^(?:--)?([\w-]*)/.exec(argument)![1]!);
+export function isSecret(argument: string): boolean {
+  return SECRET_ARGUMENT.test(argument) || SECRET_PARAMETER.test(argument);
 }
 
 /** Replaces the whole command line with `title` if any of `args` is a secret or an option that takes one. */

@@ -1,9 +1,8 @@
 /** The shell without a prompt: one command, lines on standard input, --scan and --pipe. */
-import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ReplyError } from '../../base/reply-reader.js';
-import { sleep } from '../../base/timers.js';
 import type { Argument } from '../../client/connection.js';
 import { formatReply, type OutputStyle } from './format.js';
 import { type Frame, itemsOf, textOf } from './frame.js';
@@ -98,6 +97,7 @@ export class BatchShell {
 
   /** Sends standard input unchanged. A final ECHO of a random marker identifies the last reply. */
   async pipe(idleTimeoutMs: number): Promise<boolean> {
+    const { randomBytes } = await import('node:crypto');
     const connection = await this.#session.connect();
     const { socket } = connection;
     const marker = randomBytes(20).toString('hex');

@@ -24,10 +24,10 @@ const AGGREGATES: Readonly<Record<string, { name: string; marker: string }>> = {
   '%': { name: 'hash', marker: '#' },
 };
 const NUMBERS: Readonly<Record<string, string>> = { ':': 'integer', ',': 'double', '(': 'big number' };
-/** For each byte, whether it needs no escape between quotes. */
+/** For each byte, whether it needs no escape between quotes: printable ASCII but `"` and `\`. */
 const IS_PLAIN = Array.from(
   { length: 256 },
-  (_, byte) => escapeBytes(String.fromCharCode(byte)).length === 1,
+  (_, byte) => byte >= 0x20 && byte < 0x7f && byte !== 0x22 && byte !== 0x5c,
 );
 
 /** @param command the first two words of the request, in lower case */

@@ -1,4 +1,4 @@
-/** Selects and runs the mode of `kvasir cli`. */
+/** Selects and runs the mode of `kvasir cli`. The modes are loaded on demand, because scripts start it for single commands. */
 
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
@@ -8,16 +8,11 @@ import { formatAddress } from '../../client/address.js';
 import type { Argument } from '../../client/connection.js';
 import { Connection } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
-import { downloadRdb } from '../../client/rdb-download.js';
 import { withAskedPassword } from '../access.js';
 import { continueAfterOutputError, exitOnOutputError } from '../output-errors.js';
 import { originalCommandLine } from '../process/title.js';
-import { writeFiles } from '../write-files.js';
 import { BatchShell } from './batch.js';
-import { deleteKeys } from './deletion.js';
-import { runDiagnostic } from './diagnostics/run.js';
 import { withoutByteOrderMark } from './input.js';
-import { InteractiveShell } from './interactive.js';
 import { keyPattern, outputStyle, type ShellOptions, sessionSettings, unquote } from './options.js';
 import { helpFor } from './suggestions.js';
 
@@ -38,7 +33,8 @@ export async function runShell(words: readonly string[], options: ShellOptions):
     );
   }
   const settings = sessionSettings(await withAskedPassword(options));
-  if (DIAGNOSTICS.some((name) => options[name])) return runDiagnostic(settings, options);
+  if (DIAGNOSTICS.some((name) => options[name]))
+    return (await import('./diagnostics/run.js')).runDiagnostic(settings, options);
   const mode = SINGLE_SERVER_MODES.find((name) => options[name] !== undefined);
   if (mode !== undefined && options.followRedirects) {
     process.stderr.write(
@@ -49,6 +45,7 @@ export async function runShell(words: readonly string[], options: ShellOptions):
   const { count = 1000, repeat = 1, interval = 0, pipeTimeout = 30 } = options;
   if (options.delete) {
     const mode = options.dryRun ? 'count' : options.yes ? 'delete' : 'ask';
+    const { deleteKeys } = await import('./deletion.js');
     return deleteKeys(settings, { pattern: keyPattern(options), count, intervalMs: interval * 1000, mode });
   }
   const batch = new BatchShell(settings, style, options.exitOnError ?? false);
@@ -57,6 +54,8 @@ export async function runShell(words: readonly string[], options: ShellOptions):
   if (options.pipe) return batch.finish(batch.pipe(pipeTimeout * 1000));
   const rdbFile = options.rdb ?? options.functionsRdb;
   if (rdbFile !== undefined) {
+    const { downloadRdb } = await import('../../client/rdb-download.js');
+    const { writeFiles } = await import('../write-files.js');
     const rdb = downloadRdb(
       () => Connection.open(settings.address, settings.access),
       options.rdb === undefined ? 'functions' : 'all',
@@ -67,6 +66,7 @@ export async function runShell(words: readonly string[], options: ShellOptions):
   } else if (hasCommand) {
     return batch.finish(batch.runCommand(await buildCommand(words, options), repeat, interval * 1000));
   } else if (process.stdin.isTTY && process.stdout.isTTY) {
+    const { InteractiveShell } = await import('./interactive.js');
     await new InteractiveShell(settings, style).run();
   } else {
     return batch.finish(batch.runLines());

@@ -4,16 +4,13 @@ import { asciiLower, cString } from '../../base/bytes.js';
 import { intersect, type SlotRange, type Slots, slotsIn, union } from '../../base/slots.js';
 import type { LinkStatus } from '../../native/events.js';
 import type { SlotImportRecord } from '../../native/rdb.js';
+import { type Answer, SYNTAX, wrongClientError } from './answers.js';
 import { type Credentials, ExportJob } from './export.js';
 import { FAILOVER, ImportJob } from './import.js';
 import { EPOCH, type Job, LEASE, PROBE, SIZE, TAKEN } from './job.js';
 import { anyOverlap, parseRanges, type SlotOwners } from './ranges.js';
 import type { MigrationWorld } from './world.js';
 
-/** null on success, otherwise the error text without the `ERR ` prefix (SYNTAX for a syntax error). */
-export type Answer = string | null;
-
-export const SYNTAX = 'syntax error';
 const ID = 40;
 const ANY_OWNER: SlotOwners = { ownerOf: () => 'any', endOfRun: (_first, end) => end };
 
@@ -521,8 +518,4 @@ export class Migrations {
     else if (event === 'failed') job.linkFailed(text);
     return true;
   }
-}
-
-export function wrongClientError(word: string): string {
-  return `CLUSTER SYNCSLOTS ${word.toUpperCase()} should only be used by slot migration clients`;
 }

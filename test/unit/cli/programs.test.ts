@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { createProgram } from '../../../src/cli/main.js';
 import { testBlock, testMemory } from '../../../src/cli/memory-test.js';
-import { runServer, type ServerStart, type Terminal } from '../../../src/cli/server.js';
+import { runServer, type ServerStart } from '../../../src/cli/server.js';
 import { serverCommandMain } from '../../../src/cli/server-command.js';
+import type { Terminal } from '../../../src/cli/terminal.js';
 
 function terminal(input = '') {
   const text = { out: '', err: '' };

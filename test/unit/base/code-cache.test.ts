@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { compileCached } from '../../../src/cli/launch/code-cache.js';
+import { compileCached } from '../../../src/base/code-cache.js';
 
 let folder: string;
 let file: string;
