@@ -74,7 +74,13 @@ export function addDatabasesCommand(program: Command, terminal: Terminal): void 
 
 /** The INFO of each primary. A replica outside a group or cluster stands for itself. @throws ToolError */
 function readPrimaries(endpoint: Endpoint, followsGroup = true): Promise<Fields[]> {
-  const settings = { ...endpoint, database: 0, protocol: 2, followRedirects: true, showPushes: false };
+  const settings = {
+    ...endpoint,
+    database: undefined,
+    protocol: 2,
+    followRedirects: true,
+    showPushes: false,
+  };
   return Servers.use(settings, async (servers) => {
     const outcomes = await servers.each(async (connection) => {
       const info = await readInfo(connection, 'default', ...DATABASE_SECTIONS);

@@ -42,7 +42,8 @@ export class ReconnectingConnection implements Requester {
   #connection: Connection;
   /** Requests wait for this in call order. It stays rejected after a failed reconnection. */
   #ready: Promise<void> = Promise.resolve();
-  #database: Argument = 0;
+  /** Null until a SELECT: the login then decides, and not always for database 0. */
+  #database: Argument | null = null;
   #isWatching = false;
   #lastReplyAt = monotonicMs();
   #closed = false;
@@ -127,7 +128,7 @@ export class ReconnectingConnection implements Requester {
     const connection = await Connection.open(this.address, this.access);
     try {
       await this.verify(connection);
-      if (this.#database !== 0) await connection.ask(['SELECT', this.#database]);
+      if (this.#database !== null) await connection.ask(['SELECT', this.#database]);
     } catch (error) {
       connection.close();
       throw error;

@@ -184,9 +184,10 @@ async function findPrimary(replica: Connection): Promise<Address | null> {
 
 /** Returns false if the user declines. @throws ToolError */
 export function deleteKeys(session: SessionSettings, settings: DeletionSettings): Promise<boolean> {
+  const { database = 0 } = session;
   return Servers.use({ ...session, followRedirects: true }, async (servers) => {
     const outcomes = await servers.each((connection) =>
-      selectDatabase(connection, session.database).then(() => connection),
+      selectDatabase(connection, database).then(() => connection),
     );
     const failure = outcomes.find(hasFailed);
     if (failure !== undefined) throw new ToolError(`${failure.message}\nNothing was deleted.`);
@@ -200,7 +201,7 @@ export function deleteKeys(session: SessionSettings, settings: DeletionSettings)
         throw new ToolError(`${first.name} is a replica. Name its primary.\nNothing was deleted.`);
     }
     const where = primaries.length > 1 ? `${primaries.length} primaries` : first.name;
-    const scope = `matching "${printable(settings.pattern, '\\')}" in database ${session.database} of ${where}`;
+    const scope = `matching "${printable(settings.pattern, '\\')}" in database ${database} of ${where}`;
     return new Deletion(primaries, servers.clustered, settings, scope).run();
   });
 }

@@ -56,7 +56,7 @@ export function sessionSettings(options: ShellOptions): SessionSettings {
   const { showPushes } = options;
   return {
     ...endpointOf({ ...options, timeout: options.timeout * 1000 }),
-    database: options.db ?? 0,
+    database: options.db,
     protocol: protocolOf(options),
     followRedirects: options.followRedirects ?? false,
     showPushes: showPushes === undefined ? process.stdout.isTTY : showPushes.startsWith('y'),

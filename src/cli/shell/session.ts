@@ -6,13 +6,15 @@ import { ReplyError } from '../../base/reply-reader.js';
 import { type Address, formatAddress, parseAddress } from '../../client/address.js';
 import { type Access, type Argument, Connection } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
+import { deniesDatabase, selectDatabase } from '../../client/select.js';
 import { FRAMES, type Frame, itemsOf, textOf, typeOf } from './frame.js';
 import { Subscriptions } from './subscriptions.js';
 
 export interface SessionSettings {
   address: Address;
   access: Access;
-  database: number;
+  /** Undefined leaves it to the login, which selects 0, or the user's own under `acl-select-database`. */
+  database: number | undefined;
   protocol: number;
   readonly followRedirects: boolean;
   /** Print RESP3 pushes other than pub/sub, such as invalidations. */
@@ -56,6 +58,8 @@ export class Session {
   #subscriptions = new Subscriptions();
   #monitoring = false;
   #watching = false;
+  /** The user may not use database 0, so the login may have selected another. */
+  #isDeniedZero = false;
   /** The commands queued since MULTI; null outside a transaction. */
   #queued: (readonly Argument[])[] | null = null;
   /** Handles the reply to the running command before the messages that follow it. */
@@ -77,8 +81,9 @@ export class Session {
     return this.#connection !== null;
   }
 
-  get database(): number {
-    return this.#settings.database;
+  /** Undefined if only the server knows. */
+  get database(): number | undefined {
+    return this.#settings.database ?? (this.#isDeniedZero ? undefined : 0);
   }
 
   get prompt(): string {
@@ -86,7 +91,7 @@ export class Session {
     const { address, database } = this.#settings;
     return [
       formatAddress(address),
-      database === 0 ? '' : `[${database}]`,
+      database ? `[${database}]` : '',
       this.#queued === null ? '' : '(TX)',
       this.#subscriptions.active ? '(subscribed mode)' : '',
       '> ',
@@ -219,8 +224,7 @@ export class Session {
   async #configure(connection: Connection<Frame>): Promise<void> {
     const { protocol, database } = this.#settings;
     if (protocol !== 2) await connection.ask(['HELLO', protocol]);
-    if (database !== 0) await connection.ask(['SELECT', database]);
-    this.#configured = true;
+    this.#configured = database === undefined || (await selectDatabase(connection, database));
   }
 
   /** Outside a cluster, a replica redirects only clients that have asked for it. Older servers refuse the request. */
@@ -266,6 +270,8 @@ export class Session {
       queued.push(args);
     } else if (!failed) {
       this.#applyEffect(name, args);
+    } else if (name === 'select' && Number(args[1]) === 0) {
+      this.#isDeniedZero = deniesDatabase(reply);
     }
   }
 
@@ -304,7 +310,7 @@ export class Session {
       case 'reset':
         this.#endTransaction();
         this.#endStreaming();
-        settings.database = 0;
+        settings.database = undefined;
         settings.protocol = 2;
         logIn();
     }

@@ -5,6 +5,7 @@ import { startHttpServer } from '../../support/http.js';
 import { run, startTool } from '../../support/moving.js';
 import type { RespClient } from '../../support/resp-client.js';
 import { createCluster } from '../../support/tool-cluster.js';
+import { KVASIR, ToolProcess } from '../../support/tool-process.js';
 
 const NO_DATABASE = { message: 'NOPERM No permissions to access database' };
 
@@ -106,4 +107,36 @@ test('the tools do not take its database for database 0', async () => {
   );
   expect(await tool('import', address, '--check')).toMatchObject(refused);
   expect((await keys(7)).keys).toHaveLength(1);
+});
+
+test('the shell selects a database 0 that is named, and otherwise stays where the login leads', async () => {
+  const { server, client } = await startServer(['--acl-select-database', 'yes']);
+  await run(client, 'ACL SETUSER app on >pw db=7 ~* +@all', 'SELECT 7', 'SET own v');
+  const url = `redis://app:pw@127.0.0.1:${server.port}`;
+  const cli = (...args: string[]) => new ToolProcess([...KVASIR, 'cli', '-u', ...args]);
+  const refused = { code: 1, stderr: expect.stringContaining(NO_DATABASE.message) };
+  for (const mode of [['FLUSHDB'], ['--scan'], ['--bigkeys']])
+    expect(await cli(url, '-n', '0', ...mode).exited).toMatchObject(refused);
+  expect(await cli(`${url}/0`, 'FLUSHDB').exited).toMatchObject(refused);
+  const script = cli(url);
+  script.child.stdin.end('SELECT 0\nFLUSHDB\n');
+  expect(await script.exited).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('SELECT has failed'),
+  });
+  expect(await cli(url, '--scan').exited).toMatchObject({ code: 0, stdout: 'own\n' });
+});
+
+test('a user who may not run SELECT can name database 0', async () => {
+  const { server, client } = await startServer([]);
+  await run(client, 'ACL SETUSER app on >pw ~* +get', 'SET k v');
+  const cli = new ToolProcess([
+    ...KVASIR,
+    'cli',
+    '-u',
+    `redis://app:pw@127.0.0.1:${server.port}/0`,
+    'GET',
+    'k',
+  ]);
+  expect(await cli.exited).toMatchObject({ code: 0, stdout: 'v\n' });
 });

@@ -125,11 +125,11 @@ describe('a reconnecting connection', () => {
     return { seen, connection: await ReconnectingConnection.open(address, { ...ACCESS, password: 'p' }) };
   }
 
-  test('repeats a read with the same login and database', async () => {
+  test.each([2, 0])('repeats a read with the same login and database %i', async (db) => {
     const { seen, connection } = await flakyNode('DUMP k');
-    await connection.ask(['SELECT', 2]);
+    await connection.ask(['SELECT', db]);
     expect(await connection.ask(['DUMP', 'k'])).toBe('OK');
-    expect(seen).toEqual(['AUTH p', 'SELECT 2', 'DUMP k', 'AUTH p', 'SELECT 2', 'DUMP k']);
+    expect(seen).toEqual(['AUTH p', `SELECT ${db}`, 'DUMP k', 'AUTH p', `SELECT ${db}`, 'DUMP k']);
   });
 
   test('repeats a read only once', async () => {

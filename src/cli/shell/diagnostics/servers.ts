@@ -1,9 +1,11 @@
 /** The servers that --delete or a diagnostic mode covers: the one that the user named, or with -c the primaries of its cluster. */
+
 import { ReplyError } from '../../../base/reply-reader.js';
 import { type Address, formatAddress } from '../../../client/address.js';
 import { isReplica, type NodeLine, parseNodes } from '../../../client/cluster/nodes-text.js';
 import { type Access, Connection } from '../../../client/connection.js';
 import { NodeError, ToolError } from '../../../client/errors.js';
+import { selectDatabase } from '../../../client/select.js';
 import type { SessionSettings } from '../session.js';
 
 /**
@@ -19,7 +21,7 @@ export class Server {
   constructor(
     private readonly address: Address | null,
     private readonly access: Access,
-    private readonly database: number,
+    private readonly database: number | undefined,
     readonly nodeId = '',
   ) {
     this.name = address === null ? nodeId : formatAddress(address);
@@ -36,7 +38,7 @@ export class Server {
     const connection = await Connection.open(this.address, this.access);
     this.#connection = connection;
     try {
-      if (this.database !== 0) await connection.ask(['SELECT', this.database]);
+      if (this.database !== undefined) await selectDatabase(connection, this.database);
     } catch (error) {
       connection.close();
       throw error;
