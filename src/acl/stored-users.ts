@@ -7,6 +7,7 @@
  */
 
 import { accessSync, constants, realpathSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { toPath } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
 import type { Log } from '../base/log.js';
@@ -82,8 +83,7 @@ export class StoredUsers {
     const known = this.#known;
     const omitsDefault = users.isDefaultImplied && !known.lines.some(isDefaultLine);
     const lines = omitsDefault ? users.lines.filter((line) => !isDefaultLine(line)) : users.lines;
-    const isSame = lines.length === known.lines.length && lines.every((line, i) => line === known.lines[i]);
-    if (isSame && !this.isOutdated(known.text)) return false;
+    if (isDeepStrictEqual(lines, known.lines) && !this.isOutdated(known.text)) return false;
     const text = this.#stamped(lines);
     const failure = this.#replace(text);
     if (failure === null) this.#known = { text, lines };
