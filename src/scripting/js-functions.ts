@@ -16,8 +16,8 @@ import {
 import { isRangeError } from './range-error.js';
 import { encodeReplyValue } from './reply-value.js';
 
-/** The heap of an empty library's V8 context, measured on Node 20. */
-const CONTEXT_BYTES = 200_000;
+/** The heap of an empty library's V8 context, measured on Node 26. */
+const CONTEXT_BYTES = 270_000;
 
 /** js-functions-enabled */
 type JsAccess = 'no' | 'admin' | 'yes';

@@ -23,7 +23,7 @@ import { LuaError, type LuaFunction, NOTHING } from './value.js';
 
 const CHUNK_PARAMETERS = ['imports', 'globals', 'tick', 'chunkName', 'literals', 'defer'];
 
-/** The heap of V8's objects for an empty chunk, measured on Node 20. */
+/** The heap of V8's objects for an empty chunk, measured on Node 26. */
 export const CHUNK_BYTES = 1000;
 
 const imports: Readonly<Record<(typeof IMPORTS)[number], unknown>> = {

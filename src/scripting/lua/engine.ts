@@ -74,8 +74,8 @@ export function messageOf(error: unknown): string {
 export const isCertainlyValid = (source: string): boolean =>
   openAddon().outlineLua(source, source.length) !== undefined;
 
-/** The heap of a library's own globals, measured on Node 20. */
-const GLOBALS_BYTES = 3700;
+/** The heap of a library's own globals, measured on Node 26. */
+const GLOBALS_BYTES = 5700;
 
 const ONLY_ON_LOAD = 'ERR server.register_function can only be called on FUNCTION LOAD command';
 
