@@ -8,6 +8,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { packageRoot } from '../../../src/base/package-root.js';
 import { SEMI_SPACE_FLAG } from '../../../src/cli/launch/semi-space-flag.js';
 import { freePort, KVASIR_SERVER, startKvasir } from '../../support/kvasir.js';
+import { ToolProcess } from '../../support/tool-process.js';
 
 const OWN_SIZE = '--max-semi-space-size=2';
 
@@ -47,14 +48,12 @@ test.each(['Dockerfile', 'package.json'])('%s has the same flag', (file) => {
 });
 
 test('the documented flags of the permission model suffice', () => {
-  const isKnown = (flag: string) => process.allowedNodeEnvironmentFlags.has(flag);
   const outside = [
     realpathSync(join(packageRoot, 'node_modules')),
     process.env.KVASIR_PREBUILD ?? packageRoot,
   ].filter((folder) => !folder.startsWith(packageRoot));
   const flags = [
-    ['--permission', '--experimental-permission'].find(isKnown)!,
-    ...['--allow-addons', '--allow-net', '--no-warnings'].filter(isKnown),
+    ...['--permission', '--allow-addons', '--allow-net', '--no-warnings'],
     ...[packageRoot, ...outside].map((folder) => `--allow-fs-read=${folder}`),
   ];
   const program = `const server = require('./dist/bundle/index.cjs').createServer();
@@ -69,4 +68,23 @@ test('a Node before 26 is refused by name', async () => {
   await expect(
     startKvasir([], { nodeFlags: ['--import', `data:text/javascript,${disguise}`] }),
   ).rejects.toThrow('Kvasir needs Node 26 or later; this is 24.1.0.');
+});
+
+test("V8's memory reducer ends at its first timer, without a collection", async () => {
+  const flags = [
+    '--trace-memory-reducer',
+    '--memory-reducer-delay-ms=1',
+    '--gc-memory-reducer-start-delay-ms=1',
+  ];
+  const embed = `require(${JSON.stringify(packageRoot)}).createServer().listen()`;
+  // An embedded server leaves the reducer alone, which shows that the trace would report it.
+  await new ToolProcess([process.execPath, ...flags, '-e', embed]).printed('Memory reducer: started GC');
+
+  const server = await startKvasir([], { nodeFlags: flags });
+  onTestFinished(() => server.kill());
+  await expect.poll(() => server.log).toMatch(/Memory reducer: \w+ alloc/);
+  // The reply follows the end of the timer's task.
+  await (await server.connect()).send('PING');
+  await server.stop();
+  expect(server.log).not.toMatch(/Memory reducer: (waiting|started)/);
 });
