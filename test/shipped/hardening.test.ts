@@ -105,10 +105,6 @@ test("the unit's filter in kill mode costs neither the server nor its huge pages
     .toBeGreaterThanOrEqual(hugePageKb(plain.pid) * 0.8);
 });
 
-const PERMISSION = process.allowedNodeEnvironmentFlags.has('--permission')
-  ? '--permission'
-  : '--experimental-permission';
-
 test.each([
   '--disable-proto=throw --disallow-code-generation-from-strings',
   '--disable-proto=delete --jitless',
@@ -123,7 +119,7 @@ test.each(['--frozen-intrinsics', '--no-addons'])('%s is refused by name', async
 });
 
 test('under the permission model a cache and its snapshots work, and an AOF names what Node forbids', async () => {
-  const nodeFlags = [PERMISSION, '--allow-addons', '--allow-fs-read=*', '--allow-fs-write=*'];
+  const nodeFlags = ['--permission', '--allow-addons', '--allow-fs-read=*', '--allow-fs-write=*'];
   const server = await startKvasir(['--save', '3600 1'], { nodeFlags });
   onTestFinished(() => server.kill());
   const client = await server.connect();

@@ -107,10 +107,7 @@ class Client {
   }
 }
 
-/**
- * Prints the report and exits explicitly. On a natural exit, Node 20 may spin forever while closing handles that were reset
- * (Environment::CleanupHandles).
- */
+/** Prints the report and exits, whatever sockets are still open. */
 function finish() {
   process.stdout.write(`${JSON.stringify(report)}\n`, () => process.exit());
 }

@@ -2,7 +2,7 @@
  * Starts and stops an embedded server many times in this process (node --expose-gc --max-semi-space-size=1). Prints, as JSON, the
  * descriptors, libuv handles and resident memory before and after, and the smallest memory growth of three runs.
  *
- * V8 gives each delayed task an unreferenced timer, so those are counted separately. On Node 24 its young generation would grow
+ * V8 gives each delayed task an unreferenced timer, so those are counted separately. Its young generation would grow
  * by 100 MB, hence the size limit and the warm-up rounds.
  */
 import { readdirSync } from 'node:fs';

@@ -27,10 +27,17 @@ export function unixTime(time: number, wallOffset: number): number {
   return time === 0 ? 0 : time + wallOffset;
 }
 
-/** In Node 20, a literal that begins with a spread and adds fields would give each link a hidden class of its own. */
 export function newLink(fields: Pick<Link, 'node' | 'inbound' | 'createdAt' | 'peerIp'>): Link {
-  const unused = { extensions: false, pings: 0, pongs: 0, localIp: '', closed: false, handle: null };
-  return { up: fields.inbound, ...fields, ...unused };
+  return {
+    ...fields,
+    up: fields.inbound,
+    extensions: false,
+    pings: 0,
+    pongs: 0,
+    localIp: '',
+    closed: false,
+    handle: null,
+  };
 }
 
 const NO_REPLICAS: ClusterNode[] = [];

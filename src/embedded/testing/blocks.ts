@@ -134,7 +134,7 @@ export function delayBeforeHooks(root: NodeTest, ready: Promise<unknown>): void 
   root.createHook = (type, hook, options) => create(type, type === 'before' ? delay(hook) : hook, options);
 }
 
-/** node:test enters the async scope of a block just before its body runs. In Node 24, before() still adds to the outer block then. */
+/** node:test enters the async scope of a block just before its body runs. before() still adds to the outer block then. */
 function watchNodeTest({ enter, leave }: BlockHooks): BlockWatcher {
   const seen = new WeakSet([executionAsyncResource()]);
   const scopes = createHook({

@@ -71,15 +71,10 @@ export class ServerLifetime {
 
   /** A server in this thread that has nothing to save frees its ports before this returns. */
   close(): Promise<void> {
-    const closing: Promise<void> = controlOf(this.server)
+    this.#closing = controlOf(this.server)
       .closeAtOnce()
-      .catch(() => this.server.close({ save: false }))
-      .finally(() => {
-        // Up to Node 22 a promise holds the AsyncLocalStorage of its maker, so each of Jest's files would hold the next.
-        if (this.#closing === closing) this.#closing = undefined;
-      });
-    this.#closing = closing;
-    return closing;
+      .catch(() => this.server.close({ save: false }));
+    return this.#closing;
   }
 
   async closeIfUnused(): Promise<void> {

@@ -56,7 +56,7 @@ test.each([false, true])('after unref() only pending calls keep the process aliv
   expect(output).toBe('null');
 });
 
-// Under --watch, newer versions of Node set this variable, and a worker then posts the files that it imports.
+// Under --watch, Node sets this variable, and a worker then posts the files that it imports.
 test('a worker starts under node --watch', () => {
   const body = `const server = createServer({ worker: true }).unref();
     await server.listen();

@@ -1,4 +1,4 @@
-/** Node 24 exports Zstandard functions of its own, to which a libzstd that another addon has loaded is bound. */
+/** Node exports Zstandard functions of its own, to which a libzstd that another addon has loaded is bound. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -52,7 +52,7 @@ async function onSmallHost(root: string, work: () => Promise<void>): Promise<voi
     execFileSync('cc', ['-shared', '-fPIC', ...sources, '-o', library]);
     writeFileSync(join(folder, 'cgroup'), '0::/\n');
     writeFileSync(join(folder, 'memory.max'), `${HOST.ramMb * 2 ** 20}\n`);
-    // Node 24 would not pass a replaced process.env on to its children.
+    // Node would not pass a replaced process.env on to its children.
     Object.assign(process.env, variables);
     await work();
   } finally {
