@@ -1,12 +1,10 @@
-// `npm run bench`: compiles bench/lib, which is not part of the package, into .cache/bench/js and runs it.
+// `npm run bench`: runs bench/lib, after a build if there is need of one.
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { join } from 'node:path';
+import { root } from '../scripts/native.mjs';
+import { bundleScript, loadEsbuild } from '../scripts/run.mjs';
 
-const bench = dirname(fileURLToPath(import.meta.url));
-const root = dirname(bench);
 // --quick must work in a fresh clone, so it builds first. Other runs measure the existing build.
 if (process.argv.includes('--quick') || !existsSync(join(root, 'node_modules'))) {
   const built = spawnSync(process.execPath, [join(root, 'scripts', 'build.mjs'), '--install'], {
@@ -14,13 +12,7 @@ if (process.argv.includes('--quick') || !existsSync(join(root, 'node_modules')))
   });
   if (built.status !== 0) process.exit(built.status ?? 1);
 }
-const manifest = createRequire(import.meta.url).resolve('typescript/package.json');
-const compiled = spawnSync(process.execPath, [join(dirname(manifest), 'bin', 'tsc'), '-p', bench], {
-  cwd: root,
-  stdio: 'inherit',
-});
-if (compiled.status !== 0) process.exit(compiled.status ?? 1);
-const { main } = await import(
-  pathToFileURL(join(root, '.cache', 'bench', 'js', 'bench', 'lib', 'main.js')).href
-);
+const url = await bundleScript('bench/lib/main.ts');
+await (await loadEsbuild()).stop();
+const { main } = await import(url);
 process.exitCode = await main(process.argv.slice(2), root);

@@ -9,14 +9,7 @@ const NAME = '[a-z][a-z0-9]*(?:-[a-z0-9]+)+';
 
 /** Node's flags, names of Redis and Valkey, packages and their features, and names that are composed at run time. */
 const FOREIGN = [
-  ...[
-    'allow-fs-read',
-    'allow-net',
-    'allow-worker',
-    'disable-proto',
-    'disallow-code-generation-from-strings',
-    'max-old-space-size',
-  ],
+  ...['allow-fs-read', 'allow-net', 'allow-worker', 'disable-proto', 'disallow-code-generation-from-strings'],
   ...['inband-repl', 'repl-rdb-channel', 'stream-idmp-duration', 'stream-idmp-maxsize'],
   ...['cluster-async', 'postgresql-doc', 'tokio-comp', 'zstd-napi'],
   ...['a-b', 'kvasir-http-run', 'shop-kvasir'],

@@ -1,6 +1,6 @@
 /**
  * Kvasir against Valkey with fixed seeds, and checks of the tester itself: two Valkey servers must show no difference, and one
- * damaged reply must be found. For a run of a million commands, use differential/run.mjs.
+ * damaged reply must be found. For a run of a million commands, use differential/run.ts.
  */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';

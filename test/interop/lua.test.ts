@@ -1,6 +1,6 @@
 /**
  * Our Lua compared with Valkey's: the same programs must give the same results and errors. For a run of 100,000 programs, use
- * lua/run.mjs.
+ * lua/run.ts.
  */
 
 import { readFileSync } from 'node:fs';

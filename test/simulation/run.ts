@@ -2,9 +2,9 @@
  * Runs the cluster simulator in one of three modes: random faults per seed, the same with slot migrations under write load, or
  * one large cluster that loses half of its primaries.
  *
- *   node test/simulation/run.mjs --nodes 30 --seeds 1-100 [--time 60000]
- *   node test/simulation/run.mjs --migrations --seeds 1-100 [--time 60000] [--malice 0.15]
- *   node test/simulation/run.mjs --massacre --shards 1000 --replicas 1 [--seed 1] [--timeout 15000] [--settle 15000] [--steady 30000]
+ *   npm run test:simulation -- --nodes 30 --seeds 1-100 [--time 60000]
+ *   npm run test:simulation -- --migrations --seeds 1-100 [--time 60000] [--malice 0.15]
+ *   npm run test:simulation -- --massacre --shards 1000 --replicas 1 [--seed 1] [--timeout 15000] [--settle 15000] [--steady 30000]
  *
  * `--record bench/results/simulation.md` also puts the summary on that page. If an invariant is violated, it prints the seed
  * and exits with 1.

@@ -1,4 +1,4 @@
-/** Runs a few fixed seeds of the simulator. run.mjs runs any number. */
+/** Runs a few fixed seeds of the simulator. run.ts runs any number. */
 import { describe, expect, test } from 'vitest';
 import { saveCost } from './costs.js';
 import { massacre } from './massacre.js';

@@ -2,7 +2,7 @@
  * Fuzzes a server process with Lua sources. The server must not exit, hang, grow or leak JavaScript error text, and no script may
  * change the environment of other scripts.
  *
- *   npm run build && node test/soak/lua-sources.mjs [--seconds 1800] [--seed 1]
+ *   npm run build && node scripts/run.mjs test/soak/lua-sources.ts [--seconds 1800] [--seed 1]
  *
  * A script that runs too long is stopped with SCRIPT KILL or, if it has written, with SHUTDOWN NOSAVE and a new server. The exit
  * code is 0 if all checks passed.

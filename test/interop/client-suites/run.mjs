@@ -21,7 +21,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { importTypeScript } from '../../support/run-typescript.mjs';
+import { requireValkeyServer } from '../../../scripts/peers.ts';
 import { compare, readReport } from './report.mjs';
 
 const PORT = 6379;
@@ -125,7 +125,6 @@ async function main() {
     await runWithServer(server, directory, 0, []);
     return readFileSync(join(directory, 'commands'), 'latin1').split('\n');
   };
-  const { requireValkeyServer } = await importTypeScript(join(dirname(self), '../../../scripts/peers.ts'));
   const valkey = requireValkeyServer();
   const ours = new Set(await commandsOf([process.execPath, kvasir]));
   const missing = (await commandsOf([valkey])).filter((name) => !ours.has(name));

@@ -1,4 +1,4 @@
-/** Command line of the differential tester; see `--help`. Started through run.mjs. */
+/** Command line of the differential tester; see `--help`. */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { requireValkeyServer } from '../../../scripts/peers.js';
@@ -12,7 +12,7 @@ import { shrink } from './shrink.js';
 
 const USAGE = `Sends the same random commands to Kvasir and to Valkey and compares every reply.
 
-  node test/interop/differential/run.mjs [options]
+  node scripts/run.mjs test/interop/differential/run.ts [options]
 
   --server PATH        the subject (default bin/kvasir-server)
   --valkey PATH        the reference (default from $VALKEY_PEER/bin, then PATH)

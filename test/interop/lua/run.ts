@@ -1,5 +1,5 @@
 /**
- * Runs generated Lua programs in Valkey and in our Lua: run.mjs [--programs N] [--seed N] [--show N] [--form FORM].
+ * Runs generated Lua programs in Valkey and in our Lua: run.ts [--programs N] [--seed N] [--show N] [--form FORM].
  * Prints the programs whose results differ, shortest first, and exits with 1 if there are any.
  */
 

@@ -1,6 +1,6 @@
 /** The ways to run the server that a disturbance hits. */
 import { ok } from 'node:assert';
-import { copyFileSync, mkdtempSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseInfo } from '../../../../src/base/info-text.js';
@@ -115,10 +115,7 @@ export const DEPLOYMENTS = {
     const [own, peer] = await startCluster(program, members, ARGUMENTS);
     return { server: own!.server, peers: [peer!.server] };
   },
-  async faultyDisk(program, { serverCore, root }) {
-    // FaultyDisk looks for its C source beside its compiled module.
-    const source = 'test/support/faulty-disk.c';
-    copyFileSync(join(root, source), new URL(`../../../../${source}`, import.meta.url));
+  async faultyDisk(program, { serverCore }) {
     const disk = new FaultyDisk();
     const prefix = ['env', ...Object.entries(disk.env).map((variable) => variable.join('='))];
     const args = [...ARGUMENTS, '--bind', '127.0.0.1', '--dir', disk.directory];
