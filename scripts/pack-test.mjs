@@ -160,7 +160,10 @@ async function checkTools({ dir, env, kvasir }) {
   expect(cluster.exitCode === 0, 'kvasir cluster start did not stop cleanly');
   for (const file of ['deploy/kvasir.conf', 'deploy/kvasir.service'])
     expect(existsSync(join(kvasir, file)), `${file} is missing`);
-  console.log('kvasir cluster start, kvasir cli: work');
+  const brief = ['--keys', '1000', '--rounds', '1', '--seconds', '0.2', '--json'];
+  const { loads } = JSON.parse(execute(tool, ['benchmark', ...brief], options));
+  expect(loads[0].rate.medians[0] > 0, 'kvasir benchmark measured no rate');
+  console.log('kvasir cluster start, kvasir cli, kvasir benchmark: work');
   const analyzer = findProgram('systemd-analyze');
   if (analyzer) execute(analyzer, ['verify', join(kvasir, 'deploy/kvasir.service')]);
   console.log(`systemd unit: ${analyzer ? 'verified' : 'not verified, systemd-analyze is missing'}`);

@@ -1,5 +1,5 @@
 # kvasir-load, the load generator of `npm run bench`. It shares nothing with the core it measures.
-add_library(kvasir_load STATIC driver.cc options.cc request.cc)
+add_library(kvasir_load STATIC ../addon/load/driver.cc ../addon/load/request.cc options.cc)
 add_executable(kvasir-load main.cc)
 target_link_libraries(kvasir-load PRIVATE kvasir_load)
 add_executable(kvasir-floor floor/main.cc)

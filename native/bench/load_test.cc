@@ -6,13 +6,13 @@
 #include <set>
 #include <string>
 
+#include "../addon/load/histogram.h"
+#include "../addon/load/numbers.h"
+#include "../addon/load/probe.h"
+#include "../addon/load/reply_scanner.h"
+#include "../addon/load/request.h"
 #include "check.h"
-#include "histogram.h"
-#include "numbers.h"
-#include "options.h"
-#include "probe.h"
-#include "reply_scanner.h"
-#include "request.h"
+#include "command_line.h"
 
 using namespace kvasir::load;
 
@@ -320,6 +320,24 @@ TEST(noise_is_new_in_each_request) {
   const std::string first(batch.prepare(1, numbers, 0));
   CHECK(first.starts_with("*1\r\n$15\r\n<") && first.ends_with(">\r\n"));
   CHECK(batch.prepare(1, numbers, 0) != first);
+}
+
+TEST(a_key_number_always_has_the_same_tag) {
+  Batch batch;
+  for (int i = 0; i < 3; i++) batch.append({{"GET", "__rand_int__{__tag__}"}}, "");
+  Numbers numbers(3, true, 1, 0);
+  CHECK_EQ(std::string(batch.prepare(3, numbers, 0, "aaabbb")), resp({"GET", "000000000000{aaa}"}) +
+                                                                    resp({"GET", "000000000001{bbb}"}) +
+                                                                    resp({"GET", "000000000002{aaa}"}));
+}
+
+TEST(merged_histograms_have_the_percentiles_of_all_records) {
+  Histogram low, high;
+  low.record(10, 98);
+  high.record(200, 2);
+  low.merge(high);
+  CHECK_EQ(low.percentile(50), 10u);
+  CHECK_EQ(low.percentile(99), 200u);
 }
 
 TEST_MAIN()

@@ -1,4 +1,5 @@
-// kvasir-load: the load generator of `npm run bench`. See options.cc for its command line.
+// kvasir-load: the load generator (native/addon/load) as a process, which `npm run bench` can pin to a core
+// or put into a network namespace. See options.cc for its command line.
 
 #include <sched.h>
 #include <sys/resource.h>
@@ -9,11 +10,11 @@
 #include <memory>
 #include <string>
 
-#include "driver.h"
-#include "numbers.h"
-#include "options.h"
-#include "process_clock.h"
-#include "request.h"
+#include "../addon/load/driver.h"
+#include "../addon/load/numbers.h"
+#include "../addon/load/process_clock.h"
+#include "../addon/load/request.h"
+#include "command_line.h"
 
 namespace {
 
@@ -139,8 +140,8 @@ int main(int argc, char** argv) {
   // On the heap: the histogram and the batches are too large for comfort on a stack.
   const auto result = std::make_unique<Result>();
   kvasir::load::Driver driver(options);
-  if (!driver.run(*result, error)) {
-    fprintf(stderr, "kvasir-load: %s\n", error.c_str());
+  if (!driver.connect_all() || !driver.run(*result)) {
+    fprintf(stderr, "kvasir-load: %s\n", driver.error().c_str());
     return 1;
   }
   print_json(options, *result);

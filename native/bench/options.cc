@@ -1,4 +1,4 @@
-#include "options.h"
+#include "command_line.h"
 
 #include <algorithm>
 #include <charconv>
@@ -152,7 +152,7 @@ bool parse_options(int argc, char** argv, Options& out, std::string& error) {
     } else if (name == "--subscribers") {
       ok = parse<uint32_t>(value, 1, 100'000, out.subscribers);
     } else if (name == "--password") {
-      out.password = value;
+      out.login = {{"AUTH", std::string(value)}};
     } else if (name == "--channel") {
       out.channel = value;
     } else if (name == "--probe") {

@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander';
 import { addBackupCommand } from './backup/command.js';
+import { addBenchmarkCommand } from './benchmark/command.js';
 import { runCheckAof } from './check-aof.js';
 import { runCheckRdb } from './check-rdb.js';
 import { addClusterCommand } from './cluster/command.js';
@@ -61,6 +62,7 @@ export function createProgram(terminal: Terminal = processTerminal): Command {
   addFunctionsCommand(kvasir);
   addImportCommand(kvasir);
   addBackupCommand(kvasir);
+  addBenchmarkCommand(kvasir);
   addReadyCommand(kvasir, terminal);
 
   return kvasir;

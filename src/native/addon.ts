@@ -5,6 +5,7 @@
 
 import type { AclBinding } from './acl.js';
 import type { AofBinding } from './aof.js';
+import type { BenchmarkBinding } from './benchmark.js';
 import type { BusBinding } from './bus.js';
 import type { ClusterBinding } from './cluster.js';
 import type { CommandlogBinding } from './commandlog.js';
@@ -118,7 +119,7 @@ export interface NativeServer extends ServerBindings, DirectMethods {
   stop(): void;
 }
 
-export interface Addon extends FilesBinding, ImportBinding, LuaBinding, ProcessBinding {
+export interface Addon extends BenchmarkBinding, FilesBinding, ImportBinding, LuaBinding, ProcessBinding {
   NativeServer: new (options: NativeOptions, callbacks: NativeCallbacks) => NativeServer;
   /** Converts between latin1 byte strings and text (native/core/base/strings/text.h). */
   textOf(bytes: string): string;

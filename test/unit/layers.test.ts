@@ -29,7 +29,14 @@ const LAYERS = [
 
 /** The same for the subfolders of these folders. The files beside them are shared helpers and entry points. */
 const INNER_LAYERS: Record<string, string[][]> = {
-  cli: [['process'], ['shell'], ['launch'], ['cluster'], ['functions', 'group', 'import'], ['backup']],
+  cli: [
+    ['process'],
+    ['shell'],
+    ['launch'],
+    ['cluster'],
+    ['functions', 'group', 'import'],
+    ['backup', 'benchmark'],
+  ],
   transfer: [['server'], ['save'], ['write'], ['check', 'follow'], ['sources']],
 };
 

@@ -51,6 +51,8 @@ const ALLOWED: Record<string, string> = {
   'data-directory.ts': 'date of the record',
   'unloaded-files.ts': 'folder name',
   'effects.ts': 'definition',
+  'process_clock.h': 'definition',
+  'driver.cc': "the load generator's serial numbers, and the times of its probes",
   'rdb.ts': 'LASTSAVE',
   'rdb-receiver.ts': 'temporary file name',
 };

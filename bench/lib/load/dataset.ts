@@ -1,7 +1,7 @@
 /** The requests that a load sends. */
 export interface Work {
   /**
-   * The name of a command mix built into kvasir-load (native/bench), or the words of a command template, with
+   * The name of a command mix built into kvasir-load (native/addon/load), or the words of a command template, with
    * `;` between commands (see kvasir-load --help).
    */
   send: string | readonly string[];

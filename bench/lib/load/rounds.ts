@@ -1,12 +1,7 @@
-/**
- * The order in which the compared servers (the "sides") run. The speed of a shared host drifts, so no server
- * may always run first.
- */
+/** Rounds in which the compared servers (the "sides") take turns. */
+import { inRoundOrder, sampleRounds } from '../../../src/cli/benchmark/statistics.js';
 
-/** The sides in the order of a round: reversed in every other round. */
-export function inRoundOrder<T>(sides: readonly T[], round: number): T[] {
-  return round % 2 === 0 ? [...sides] : sides.toReversed();
-}
+export { inRoundOrder, sampleRounds };
 
 /**
  * Takes one value from each side per round until all sides have ended. After an error, closes the other
@@ -25,18 +20,4 @@ export async function alternate<T>(sides: readonly AsyncGenerator<T, void>[]): P
   } finally {
     for (const side of sides) await side.return();
   }
-}
-
-/** Measures every side once per round. Returns the samples of each side. */
-export async function sampleRounds<Side, T>(
-  sides: readonly Side[],
-  rounds: number,
-  measure: (side: Side, round: number) => Promise<T>,
-): Promise<T[][]> {
-  const samples = sides.map((): T[] => []);
-  for (let round = 0; round < rounds; round++) {
-    for (const [i, side] of inRoundOrder([...sides.entries()], round))
-      samples[i]!.push(await measure(side, round));
-  }
-  return samples;
 }

@@ -1,17 +1,10 @@
+import { median, NOISY_WAIT, ratioOf } from '../../../src/cli/benchmark/statistics.js';
 import { EMPTY_SAMPLE, type Metric, type Sample, type ScenarioResult, type SideResult } from './results.js';
+
+export { median, NOISY_WAIT };
 
 /** Samples further apart than this share of their median make a scenario count as noisy. */
 export const NOISY_SPREAD = 0.15;
-/** A scenario also counts as noisy if a server waited for its core for more than this share of the time. */
-export const NOISY_WAIT = 0.05;
-
-/** The middle value, or the mean of the two middle ones. The list must not be empty. */
-export function median(values: readonly number[]): number {
-  if (values.length === 0) throw new Error('median of nothing');
-  const sorted = [...values].sort((a, b) => a - b);
-  const middle = sorted.length >> 1;
-  return sorted.length % 2 === 1 ? sorted[middle]! : (sorted[middle - 1]! + sorted[middle]!) / 2;
-}
 
 /** One field of each round in which it was measured. */
 export function valuesOf(samples: readonly Sample[], field: keyof Sample): number[] {
@@ -63,7 +56,8 @@ export function compare(
   const best = ranked[0];
   if (!best) throw new Error('nothing was measured to compare with');
   const [valkeyId, valkey] = best;
-  const perRound = kvasir.samples.map((s, i) => required(s, metric) / required(valkey.samples[i], metric));
+  const roundsOf = (side: SideResult): number[] =>
+    kvasir.samples.map((_, i) => required(side.samples[i], metric));
   const spread = Math.max(spreadOf(kvasir, metric), spreadOf(valkey, metric));
   const waited = Math.max(kvasir.median.waited ?? 0, valkey.median.waited ?? 0);
   return {
@@ -74,9 +68,7 @@ export function compare(
     redis,
     floor,
     others: Object.fromEntries(ranked.slice(1)),
-    ratio: required(kvasir.median, metric) / required(valkey.median, metric),
-    ratioMin: Math.min(...perRound),
-    ratioMax: Math.max(...perRound),
+    ...ratioOf(roundsOf(kvasir), roundsOf(valkey)),
     spread,
     noisy: spread > NOISY_SPREAD || waited > NOISY_WAIT,
   };

@@ -1,34 +1,20 @@
-/** Decides whether a difference between Kvasir and a peer is a win, a loss or a tie. */
-import { median } from './stats.js';
+/** Marks a difference between Kvasir and a peer as a win, a loss or a tie. */
+import {
+  type Better,
+  MARGIN_PERCENT,
+  median,
+  type Rounds,
+  type Verdict,
+  verdictOf,
+} from '../../../src/cli/benchmark/statistics.js';
 
-/** The direction in which a figure is better. */
-export type Better = 'higher' | 'lower';
-export type Verdict = 'win' | 'tie' | 'loss';
-/** One figure of one server, for each round. */
-export type Rounds = readonly number[];
+export { type Better, type Rounds, type Verdict, verdictOf };
 
-const MARGIN_PERCENT = 5;
 export const MARKS: Readonly<Record<Verdict, string>> = { win: '▲ ', tie: '', loss: '▼ ' };
 
 export const VERDICT_LEGEND =
   `▲ marks a win for Kvasir and ▼ a loss: every round agrees, and the medians differ by at least ${MARGIN_PERCENT}%. ` +
   'Otherwise it is a tie.';
-
-/** Rounds are compared in pairs. After a failed round the pairs are unknown, so each is compared with all. */
-function isAlwaysAbove(high: Rounds, low: Rounds): boolean {
-  return high.length === low.length
-    ? high.every((value, round) => value > low[round]!)
-    : Math.min(...high) > Math.max(...low);
-}
-
-/** Both servers need at least one round. */
-export function verdictOf(better: Better, ours: Rounds, theirs: Rounds): Verdict {
-  const difference = median(ours) - median(theirs);
-  if (100 * Math.abs(difference) < MARGIN_PERCENT * median(theirs)) return 'tie';
-  if (isAlwaysAbove(ours, theirs)) return better === 'higher' ? 'win' : 'loss';
-  if (isAlwaysAbove(theirs, ours)) return better === 'lower' ? 'win' : 'loss';
-  return 'tie';
-}
 
 /** The rounds of the peer with the best median; empty if no peer has any. */
 export function bestPeer(better: Better, peers: readonly Rounds[]): Rounds {

@@ -1433,6 +1433,71 @@ TlsAuthClientsUser from_js(const Napi::Value& value) {
 }
 
 template <>
+LoadThread from_js(const Napi::Value& value) {
+  return {
+    get_property<std::string>(value, "ip"),
+    get_property<int>(value, "port"),
+    get_property<std::vector<std::vector<std::string>>>(value, "login"),
+    get_property<int>(value, "clients"),
+    get_property<int>(value, "pipeline"),
+    get_property<std::vector<std::string>>(value, "command"),
+    get_property<uint64_t>(value, "keys"),
+    get_property<std::string>(value, "tags"),
+    get_property<int>(value, "valueSize"),
+    get_property<uint64_t>(value, "seed"),
+    get_property<double>(value, "warmupSeconds"),
+    get_property<double>(value, "seconds"),
+    get_property<double>(value, "timeoutSeconds"),
+  };
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const LoadFailure& value) {
+  return make_object(env, "("
+    "_thread,"
+    "_reason,"
+  ") => ({"
+    "'thread': _thread,"
+    "'reason': _reason,"
+  "})", {
+    field_to_js(env, value.thread),
+    field_to_js(env, value.reason),
+  });
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const LoadOutcome& value) {
+  return make_object(env, "("
+    "_failures,"
+    "_has_unanswered,"
+    "_replies,"
+    "_rate,"
+    "_p50_us,"
+    "_p99_us,"
+    "_busy,"
+    "_waited,"
+  ") => ({"
+    "'failures': _failures,"
+    "'hasUnanswered': _has_unanswered,"
+    "'replies': _replies,"
+    "'rate': _rate,"
+    "'p50Us': _p50_us,"
+    "'p99Us': _p99_us,"
+    "'busy': _busy,"
+    "'waited': _waited,"
+  "})", {
+    field_to_js(env, value.failures),
+    field_to_js(env, value.has_unanswered),
+    field_to_js(env, value.replies),
+    field_to_js(env, value.rate),
+    field_to_js(env, value.p50_us),
+    field_to_js(env, value.p99_us),
+    field_to_js(env, value.busy),
+    field_to_js(env, value.waited),
+  });
+}
+
+template <>
 Napi::Value to_js(Napi::Env env, const HeaderField& value) {
   return make_object(env, "("
     "_name,"
@@ -2164,6 +2229,12 @@ constexpr Method<BindingContext> kTlsBinding[] = {
   {"setClientAuth", invoke_method<&TlsBinding::set_client_auth>},
 };
 
+constexpr Method<ModuleContext> kBenchmarkBinding[] = {
+  {"startLoad", invoke_method<&BenchmarkBinding::start_load>},
+  {"stopLoad", invoke_method<&BenchmarkBinding::stop_load>},
+  {"loadOutcome", invoke_method<&BenchmarkBinding::load_outcome>},
+};
+
 constexpr Method<ModuleContext> kFilesBinding[] = {
   {"openDescriptor", invoke_method<&FilesBinding::open_descriptor>},
   {"closeDescriptor", invoke_method<&FilesBinding::close_descriptor>},
@@ -2249,6 +2320,7 @@ std::vector<ServerBinding> server_bindings() {
 
 std::vector<MethodTable<ModuleContext>> module_bindings() {
   return {
+    kBenchmarkBinding,
     kFilesBinding,
     kImportBinding,
     kLuaBinding,

@@ -892,6 +892,44 @@ struct TlsBinding : BindingContext {
   void set_client_auth(const TlsAuthClients& certificate, const TlsAuthClientsUser& user);
 };
 
+struct LoadThread {
+  std::string ip;
+  int port;
+  std::vector<std::vector<std::string>> login;
+  int clients;
+  int pipeline;
+  std::vector<std::string> command;
+  uint64_t keys;
+  std::string tags;
+  int value_size;
+  uint64_t seed;
+  double warmup_seconds;
+  double seconds;
+  double timeout_seconds;
+};
+
+struct LoadFailure {
+  Number thread;
+  std::string reason;
+};
+
+struct LoadOutcome {
+  std::vector<LoadFailure> failures;
+  bool has_unanswered;
+  Number replies;
+  Number rate;
+  Number p50_us;
+  Number p99_us;
+  Number busy;
+  Number waited;
+};
+
+struct BenchmarkBinding : ModuleContext {
+  Napi::Value start_load(const std::vector<LoadThread>& threads);
+  void stop_load(const Napi::Value& load);
+  std::optional<LoadOutcome> load_outcome(const Napi::Value& load);
+};
+
 struct RdbProfile {
   Number keys;
   Number expires;

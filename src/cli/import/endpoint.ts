@@ -48,7 +48,7 @@ export async function parseEndpoint(
 }
 
 /** @throws NodeError */
-async function needsPassword({ address, access }: Endpoint): Promise<boolean> {
+export async function needsPassword({ address, access }: Endpoint): Promise<boolean> {
   const connection = await Connection.open(address, access);
   const reply = await connection.request(['PING']).finally(() => connection.close());
   return reply instanceof ReplyError && reply.code === 'NOAUTH';

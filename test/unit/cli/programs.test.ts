@@ -104,6 +104,7 @@ describe('kvasir', () => {
       'functions',
       'import',
       'backup',
+      'benchmark',
       'ready',
     ]);
   });

@@ -30,7 +30,7 @@ void put_digits(char* end, Int value, int width) {
   for (; width >= 2; width -= 2) {
     const Int high = value / 100;
     end -= 2;
-    std::memcpy(end, &kPairs[static_cast<size_t>(2 * (value - high * 100))], 2);
+    std::memcpy(end, &kPairs[2 * static_cast<size_t>(value % 100)], 2);
     value = high;
   }
   if (width > 0) end[-1] = static_cast<char>('0' + value % 10);
@@ -78,6 +78,9 @@ struct Placeholder {
     } else if (name == "rand_int") {
       p.kind = Patch::Kind::kKey;
       p.width = kDigits;
+    } else if (name == "tag") {
+      p.kind = Patch::Kind::kTag;
+      p.width = kTagBytes;
     } else if (name == "client") {
       p.kind = Patch::Kind::kClient;
       p.width = kDigits;
@@ -207,17 +210,21 @@ void Batch::append(const std::vector<Command>& commands, std::string_view data) 
   patch_ends_.push_back(patches_.size());
 }
 
-std::string_view Batch::prepare(size_t count, Numbers& numbers, uint64_t client) {
+std::string_view Batch::prepare(size_t count, Numbers& numbers, uint64_t client, std::string_view tags) {
   if (count == 0) return {};
   // The leading digits of a key number beyond the keyspace's width are zero for ever.
   const int key_width = std::min(kDigits, (width_of(numbers.keyspace() - 1) + 1) & ~1);
   uint64_t last = 0;
+  uint64_t key = 0;
   for (size_t i = 0; i < patch_ends_[count - 1]; i++) {
     const Patch& p = patches_[i];
     char* const end = bytes_.data() + p.at + p.width;
     switch (p.kind) {
       case Patch::Kind::kKey:
-        put_number(end, numbers.key(), key_width);
+        put_number(end, key = numbers.key(), key_width);
+        break;
+      case Patch::Kind::kTag:
+        if (!tags.empty()) tags.copy(end - kTagBytes, kTagBytes, key % (tags.size() / kTagBytes) * kTagBytes);
         break;
       case Patch::Kind::kRandom:
         put_number(end, last = p.low + numbers.below(p.span), p.width);

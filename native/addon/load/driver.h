@@ -15,6 +15,7 @@
 
 #include <sys/types.h>
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -47,15 +48,19 @@ struct Result {
 
 class Driver {
  public:
-  explicit Driver(const Options& options);
+  // Once another thread sets `stop`, a closed loop sends nothing more, and drains.
+  explicit Driver(const Options& options, const std::atomic<bool>* stop = nullptr);
   ~Driver();
   Driver(const Driver&) = delete;
   Driver& operator=(const Driver&) = delete;
 
-  // Connects, loads, drains; `result` must be fresh. False with the reason in `error` if the server could not
-  // be reached, closed a connection, spoke something other than RESP, fell silent, or lost a message to a
-  // subscriber.
-  bool run(Result& result, std::string& error);
+  // False if the server could not be reached or refused the login.
+  bool connect_all();
+  // Loads and drains, after connect_all(); `result` must be fresh. False if the server closed a connection,
+  // spoke something other than RESP, fell silent, or lost a message to a subscriber.
+  bool run(Result& result);
+  // Why one of the two returned false.
+  const std::string& error() const { return error_; }
 
  private:
   enum class Role : uint8_t { kLoad, kSubscriber, kProbe };
@@ -73,7 +78,7 @@ class Driver {
     size_t unsent_at = 0;
   };
 
-  bool connect_all();
+  int open_socket(int family, int protocol) const;
   int connect_one();
   bool greet(int fd);
   bool call(Connection& c, const Command& words);
@@ -98,9 +103,12 @@ class Driver {
   bool drain();
   void begin_window(int64_t now);
   void end_window(int64_t now);
+  bool is_stopped() const { return stop_ != nullptr && stop_->load(); }
+  bool has_met_error() const;
   bool fail(std::string reason);
 
   const Options& options_;
+  const std::atomic<bool>* stop_;
   size_t opened_ = 0;  // TCP connections
   Workload workload_;
   Numbers numbers_;

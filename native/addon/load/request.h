@@ -10,6 +10,7 @@
 //   __serial__        16 digits, rising by one with every use
 //   __last+N__        N more than the __rand:…__ or __serial__ before it in the request, just as wide
 //   __client__        the number of the connection, 12 digits
+//   __tag__           the hash tag of the __rand_int__ before it: of N tags, the one at that number modulo N
 //   __data__          the value
 //   __noise__         as many random bytes, new in each request
 #pragma once
@@ -24,6 +25,7 @@
 namespace kvasir::load {
 
 constexpr int kDigits = 12;
+constexpr int kTagBytes = 3;
 constexpr int kSerialDigits = 16;
 constexpr uint64_t kMaxKeyspace = 1'000'000'000'000;
 
@@ -44,7 +46,7 @@ bool parse_sequence(const std::vector<std::string>& words, std::vector<Command>&
 
 // A number to be written into a request.
 struct Patch {
-  enum class Kind : uint8_t { kKey, kRandom, kSerial, kLast, kClient, kNoise };
+  enum class Kind : uint8_t { kKey, kRandom, kSerial, kLast, kClient, kNoise, kTag };
   size_t at;     // offset of the first digit
   uint64_t low;  // kRandom: the smallest; kLast: what is added
   uint64_t span;
@@ -63,7 +65,7 @@ class Batch {
 
   // Gives fresh numbers to the first `count` requests and returns their bytes, which stay valid until the
   // next call.
-  std::string_view prepare(size_t count, Numbers& numbers, uint64_t client);
+  std::string_view prepare(size_t count, Numbers& numbers, uint64_t client, std::string_view tags = {});
 
   size_t count() const { return ends_.size(); }
   size_t bytes() const { return bytes_.size(); }

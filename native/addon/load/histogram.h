@@ -24,6 +24,13 @@ class Histogram {
     max_ = std::max(max_, v);
   }
 
+  void merge(const Histogram& other) {
+    for (size_t i = 0; i < counts_.size(); i++) counts_[i] += other.counts_[i];
+    total_ += other.total_;
+    sum_ += other.sum_;
+    max_ = std::max(max_, other.max_);
+  }
+
   // The smallest value that at least `percent` of the records do not exceed, within a bucket's width and
   // never above the maximum; 0 when nothing was recorded.
   uint64_t percentile(double percent) const {

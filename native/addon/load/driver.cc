@@ -32,12 +32,24 @@ constexpr size_t kConnectStep = 128;
 
 int64_t to_ns(double seconds) { return static_cast<int64_t>(seconds * 1e9); }
 
-std::string errno_text(const char* what) { return std::string(what) + ": " + std::strerror(errno); }
+std::string errno_text(const char* what) {
+  // These are how a blocking socket reports its time limit.
+  const bool is_late = errno == EAGAIN || errno == EINPROGRESS;
+  return std::string(what) + ": " + std::strerror(is_late ? ETIMEDOUT : errno);
+}
+
+// Without placeholders, which a password may happen to contain.
+std::string encode_literally(const Command& words) {
+  std::string request = "*" + std::to_string(words.size()) + "\r\n";
+  for (const std::string& word : words) request += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+  return request;
+}
 
 }  // namespace
 
-Driver::Driver(const Options& options)
+Driver::Driver(const Options& options, const std::atomic<bool>* stop)
     : options_(options),
+      stop_(stop),
       workload_(options.mix, options.rate > 0 ? 1 : options.pipeline, make_data(options.value_size),
                 options.seed),
       numbers_(options.keyspace, options.sequential, options.seed, static_cast<uint64_t>(wall_us()),
@@ -57,6 +69,16 @@ bool Driver::fail(std::string reason) {
   return false;
 }
 
+int Driver::open_socket(int family, int protocol) const {
+  const int fd = socket(family, SOCK_STREAM | SOCK_CLOEXEC, protocol);
+  if (fd < 0) return fd;
+  const int64_t ns = to_ns(options_.login_seconds);
+  const timeval limit{ns / kSecond, ns % kSecond / 1000};
+  for (const int option : {SO_SNDTIMEO, SO_RCVTIMEO})
+    setsockopt(fd, SOL_SOCKET, option, &limit, sizeof(limit));
+  return fd;
+}
+
 int Driver::connect_one() {
   if (!options_.socket.empty()) {
     sockaddr_un address{};
@@ -66,7 +88,7 @@ int Driver::connect_one() {
       return -1;
     }
     std::memcpy(address.sun_path, options_.socket.data(), options_.socket.size());
-    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const int fd = open_socket(AF_UNIX, 0);
     if (fd >= 0 && connect(fd, reinterpret_cast<sockaddr*>(&address), sizeof(address)) == 0) return fd;
     fail(errno_text("connect"));
     if (fd >= 0) close(fd);
@@ -84,7 +106,7 @@ int Driver::connect_one() {
   int fd = -1;
   fail("no address for " + options_.host);
   for (const addrinfo* a = list; a != nullptr; a = a->ai_next) {
-    fd = socket(a->ai_family, a->ai_socktype | SOCK_CLOEXEC, options_.mptcp ? kMptcp : a->ai_protocol);
+    fd = open_socket(a->ai_family, options_.mptcp ? kMptcp : a->ai_protocol);
     if (fd < 0) {
       fail(errno_text("socket"));
       continue;
@@ -119,9 +141,7 @@ bool Driver::greet(int fd) {
 }
 
 bool Driver::call(Connection& c, const Command& words) {
-  Batch batch;
-  batch.append({words}, "");
-  const std::string_view request = batch.prepare(1, numbers_, 0);
+  const std::string request = encode_literally(words);
   if (write(c.fd, request.data(), request.size()) != static_cast<ssize_t>(request.size()))
     return fail(errno_text("write"));
   ReplyScanner::Counts counts;
@@ -142,8 +162,10 @@ bool Driver::add(Role role, uint32_t number, bool greeted) {
   c.role = role;
   c.number = number;
   connections_.push_back(std::move(made));
-  if (!options_.password.empty() && !call(c, {"AUTH", options_.password})) return false;
-  if (greeted && !greet(c.fd)) return false;
+  for (const Command& command : options_.login) {
+    if (!call(c, command)) return false;
+  }
+  if (greeted && options_.login.empty() && !greet(c.fd)) return false;
   if (role == Role::kSubscriber && !call(c, {"SUBSCRIBE", options_.channel})) return false;
   if (role == Role::kProbe) prober_ = &c;
   if (fcntl(c.fd, F_SETFL, O_NONBLOCK) != 0) return fail(errno_text("fcntl"));
@@ -160,7 +182,7 @@ bool Driver::connect_all() {
     if (!add(Role::kSubscriber, i, false)) return false;
   }
   if (probe_.used() && !add(Role::kProbe, 0, true)) return false;
-  for (uint32_t i = 0; i < options_.clients; i++) {
+  for (uint32_t i = 0; i < options_.clients && !is_stopped(); i++) {
     if (!add(Role::kLoad, i, i % kConnectStep == 0 || i + 1 == options_.clients)) return false;
   }
   return true;
@@ -175,7 +197,7 @@ bool Driver::watch(Connection& c, bool writable) {
 
 // All connections share the batch that is patched here, so what the socket does not take at once is copied.
 bool Driver::send_requests(Connection& c, size_t count) {
-  const std::string_view bytes = workload_.next().prepare(count, numbers_, c.number);
+  const std::string_view bytes = workload_.next().prepare(count, numbers_, c.number, options_.tags);
   c.outstanding += static_cast<uint32_t>(count);
   outstanding_ += count;
   ssize_t n = send(c.fd, bytes.data(), bytes.size(), MSG_NOSIGNAL);
@@ -282,7 +304,7 @@ bool Driver::receive(Connection& c, bool sending) {
     return true;
   }
   if (in_window_) result_->latency.record(now - c.sent_at, static_cast<uint64_t>(done));
-  return !sending || c.outstanding > 0 || start_next(c);
+  return !sending || c.outstanding > 0 || has_met_error() || start_next(c);
 }
 
 bool Driver::handle(Connection& c, uint32_t events, bool sending) {
@@ -303,9 +325,12 @@ bool Driver::poll_ns(int64_t timeout_ns, bool sending) {
   if (!ask_probe()) return false;
   epoll_event events[kEvents];
   const timespec timeout{timeout_ns / kSecond, timeout_ns % kSecond};
-  // musl has no wrapper for this call.
-  const auto n = static_cast<int>(syscall(SYS_epoll_pwait2, epoll_, events, kEvents, &timeout, nullptr, 0));
-  if (n < 0) return errno == EINTR || fail(errno_text("epoll_pwait2"));
+  // Only fractions of a millisecond need epoll_pwait2, which came with Linux 5.11 and has no wrapper in musl.
+  const int n =
+      timeout_ns % 1'000'000 == 0
+          ? epoll_wait(epoll_, events, kEvents, static_cast<int>(timeout_ns / 1'000'000))
+          : static_cast<int>(syscall(SYS_epoll_pwait2, epoll_, events, kEvents, &timeout, nullptr, 0));
+  if (n < 0) return errno == EINTR || fail(errno_text("epoll_wait"));
   for (int i = 0; i < n; i++) {
     if (!handle(*static_cast<Connection*>(events[i].data.ptr), events[i].events, sending)) return false;
   }
@@ -342,6 +367,10 @@ void Driver::end_window(int64_t now) {
   result_->load_waited_ns += waited_ns(0);
 }
 
+bool Driver::has_met_error() const {
+  return options_.stops_at_error && result_->replies.errors + result_->replies.nulls > 0;
+}
+
 bool Driver::closed_loop() {
   const int64_t warm_end = now_ns() + to_ns(options_.warmup);
   if (options_.warmup == 0) begin_window(now_ns());
@@ -355,6 +384,7 @@ bool Driver::closed_loop() {
     const int64_t longest = probe_.used() ? 1 : 100;
     const int64_t left = std::clamp<int64_t>((deadline - before) / 1'000'000 + 1, 1, longest);
     if (!poll(static_cast<int>(left), true)) return false;
+    if (is_stopped() || has_met_error()) return true;
     const int64_t now = now_ns();
     if (!in_window_) {
       if (now >= warm_end) begin_window(now);
@@ -432,11 +462,9 @@ bool Driver::drain() {
   return outstanding_ > 0 || !messages_owed() || fail("messages did not reach the subscribers");
 }
 
-bool Driver::run(Result& result, std::string& error) {
+bool Driver::run(Result& result) {
   result_ = &result;
-  const bool ok = connect_all() && (options_.rate > 0 ? open_loop() : closed_loop()) && drain();
-  error = error_;
-  return ok;
+  return is_stopped() || ((options_.rate > 0 ? open_loop() : closed_loop()) && drain());
 }
 
 }  // namespace kvasir::load

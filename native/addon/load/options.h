@@ -1,4 +1,4 @@
-// The command line of kvasir-load.
+// What one Driver sends, and where to.
 #pragma once
 
 #include <cstdint>
@@ -31,17 +31,14 @@ struct Options {
   uint64_t seed = 1;
   uint64_t print = 0;  // print so many requests instead of sending any
   uint32_t subscribers = 0;
-  std::string password;
+  std::vector<Command> login;   // sent as they are on each new connection, such as AUTH and SELECT
+  double login_seconds = 0;     // the limit for connecting, and for each reply until then; 0: none
+  std::string tags;             // the values of __tag__, kTagBytes each
+  bool stops_at_error = false;  // an error reply or a nil ends the load
   std::string channel = "news";
   std::vector<Command> probe;  // asked every probe_ms; empty: none
   double probe_ms = 10;
   std::vector<Weighted> mix;  // never empty; all of the same number of commands
 };
-
-// Fills `out`; on a mistake returns false with the reason in `error`. "--help" gives false and an empty
-// reason.
-bool parse_options(int argc, char** argv, Options& out, std::string& error);
-
-extern const char* const kUsage;
 
 }  // namespace kvasir::load

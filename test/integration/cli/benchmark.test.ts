@@ -1,0 +1,229 @@
+/** `kvasir benchmark` measures servers, and leaves them as they were. */
+import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { parseInfo } from '../../../src/base/info-text.js';
+import { run, startServer } from '../../support/moving.js';
+import { findRedisServer } from '../../support/redis.js';
+import type { RespClient } from '../../support/resp-client.js';
+import { WAIT_MS } from '../../support/timeouts.js';
+import { addressOf, createCluster } from '../../support/tool-cluster.js';
+import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
+import { findValkeyServer } from '../../support/valkey.js';
+
+const BRIEF = [
+  '--keys',
+  300,
+  '--clients',
+  4,
+  '--threads',
+  2,
+  '--pipeline',
+  4,
+  '--rounds',
+  1,
+  '--seconds',
+  0.3,
+];
+/** A round that only the test ends. */
+const ENDLESS = ['--seconds', 3600, '--pipeline', 1];
+
+const start = (args: readonly (string | number)[], env = {}) =>
+  new ToolProcess([...KVASIR, 'benchmark', ...BRIEF, '--timeout', WAIT_MS, ...args], env);
+const info = async (client: RespClient) => parseInfo(String(await client.send('INFO', 'everything')));
+
+async function results(args: readonly (string | number)[], env = {}) {
+  const { code, stdout, stderr } = await start([...args, '--json'], env).finish();
+  expect(code, stderr).toBe(0);
+  return JSON.parse(stdout);
+}
+
+async function failure(process: ToolProcess) {
+  const { code, stdout, stderr } = await process.finish();
+  expect({ code, stdout }, stderr).toEqual({ code: 1, stdout: '' });
+  return stderr;
+}
+
+/** Returns once the generator's GETs arrive. */
+async function startLoading(client: RespClient, ...args: (string | number)[]) {
+  const process = start([...ENDLESS, ...args]);
+  await expect.poll(async () => (await info(client)).cmdstat_get, { timeout: WAIT_MS }).toBeDefined();
+  return process;
+}
+
+test.skipIf(!findValkeyServer() || !findRedisServer())(
+  'compares Valkey with Redis, and only reads their settings',
+  async () => {
+    const valkey = await startServer('Valkey', '--appendonly', 'yes');
+    const redis = await startServer('Redis');
+    const { servers, loads, bytesPerKey, notes } = await results([valkey.address, redis.address]);
+    expect(servers).toMatchObject([
+      { product: expect.stringMatching(/^Valkey 9/) },
+      { product: expect.stringMatching(/^Redis 8/) },
+    ]);
+    expect(loads.map(({ command }: { command: string }) => command)).toEqual(['GET', 'SET']);
+    for (const figure of [loads[1].rate, loads[1].p99Us, loads[1].cpuUs, bytesPerKey])
+      expect(figure.comparison).toMatchObject({
+        ratio: figure.medians[0] / figure.medians[1],
+        verdict: null,
+      });
+    expect(notes).toContain('The settings differ: appendonly (yes and no).');
+    for (const { client } of [valkey, redis]) {
+      const commands = Object.keys(await info(client)).flatMap(
+        (name) => /^cmdstat_(.*)/.exec(name)?.[1] ?? [],
+      );
+      expect(commands.sort()).toEqual([
+        'client|info',
+        'config|get',
+        'dbsize',
+        'del',
+        'get',
+        'info',
+        'ping',
+        'set',
+      ]);
+      expect(await client.send('DBSIZE')).toBe(0);
+    }
+  },
+);
+
+test('starts its own servers, and leaves no file', async () => {
+  const env = { PATH: temporaryDirectory(), TMPDIR: temporaryDirectory() };
+  const alone = await start(['--commands', 'get'], env).finish();
+  expect(alone.stdout).toMatch(/GET, depth 4 +\| requests\/s[\s\S]*no valkey-server on the PATH/);
+  if (findValkeyServer()) {
+    symlinkSync(findValkeyServer()!, join(env.PATH, 'valkey-server'));
+    const { servers } = await results(['--commands', 'set', '--persistence', 'aof'], env);
+    expect(servers).toMatchObject([{ settings: { appendonly: 'yes' } }, { settings: { appendonly: 'yes' } }]);
+  }
+  expect(readdirSync(env.TMPDIR)).toEqual([]);
+});
+
+test('refuses what it cannot load safely, before it writes', async () => {
+  const { address, port, client } = await startServer('Kvasir');
+  const refused = (...args: (string | number)[]) => failure(start(args));
+  expect(await refused(`valkeys://${address}`)).toContain('does not support TLS');
+  expect(await refused(address, '--tls')).toContain('does not support TLS');
+  expect(await refused(address, '--persistence', 'aof')).toContain('It changes no other');
+  expect(await refused(address, `valkey://localhost:${port}/1`)).toContain('are the same server');
+  await run(client, 'ACL SETUSER blind on >p ~* +@all -info', 'ACL SETUSER keeper on >p ~* +@all -del');
+  expect(await refused(`valkey://blind:p@${address}`)).toContain('needs the permission +info');
+  expect(await refused(`valkey://keeper:p@${address}`)).toContain('it refuses DEL');
+  await run(client, 'CONFIG SET maxmemory 30mb maxmemory-policy allkeys-lru', [
+    'CONFIG',
+    'SET',
+    'database-maxmemory',
+    '2 1mb',
+  ]);
+  expect(await refused(address, '--keys', 1e6)).toContain('below 90% of its maxmemory');
+  expect(await refused(`valkey://${address}/2`, '--keys', 1e4)).toContain('limit of database 2');
+  const replica = await startServer('Kvasir', '--replicaof', '127.0.0.1', `${port}`);
+  expect(await refused(replica.address)).toContain(`this is a replica. Name its primary, ${address}`);
+  await run(client, 'SELECT 5', 'MSET mine 1');
+  expect(await refused(address)).toContain('it has 1 key, and');
+  expect((await info(client)).cmdstat_set).toBeUndefined();
+});
+
+test('takes a user and a database, and removes only its own keys after Ctrl+C', async () => {
+  const { address, client } = await startServer('Kvasir');
+  const password = 'hush__data__';
+  await run(
+    client,
+    `ACL SETUSER u on >${password} ~kvasir-benchmark:* +info +get +set +del +select`,
+    'SELECT 3',
+    'SET mine 1',
+  );
+  const process = await startLoading(client, `u:${password}@${address}/3`, '--allow-data');
+  expect((await info(client)).db3).toMatch(/^keys=301,expires=300,/);
+  expect(readFileSync(`/proc/${process.child.pid}/cmdline`, 'latin1')).not.toContain(password);
+  await run(client, `CLIENT PAUSE ${WAIT_MS} WRITE`);
+  for (const answer of ['Interrupted', 'Still cleaning up']) {
+    process.child.kill('SIGINT');
+    await expect.poll(() => process.stderr, { timeout: WAIT_MS }).toContain(answer);
+  }
+  await run(client, 'CLIENT UNPAUSE');
+  expect(await process.exited).toMatchObject({
+    code: 130,
+    stdout: '',
+    stderr: expect.not.stringContaining(password),
+  });
+  expect((await info(client)).db3).toMatch(/^keys=1,expires=0,/);
+});
+
+test('says which settings it cannot read, and keeps a password from a server without one', async () => {
+  const open = await startServer('Kvasir');
+  const guarded = await startServer('Kvasir');
+  await run(guarded.client, 'ACL SETUSER default >hush -config');
+  const { notes } = await results([open.address, guarded.address, '--commands', 'get'], {
+    KVASIR_PASSWORD: 'hush',
+  });
+  expect(notes).toContainEqual(expect.stringMatching(/^Not compared.*: appendfsync, save/));
+  expect((await info(open.client)).cmdstat_auth).toBeUndefined();
+});
+
+test.skipIf(!findValkeyServer())('does not repeat a password that a server echoes', async () => {
+  const { address } = await startServer('Valkey', '--rename-command', 'AUTH', 'LOGIN');
+  const output = await failure(start([address, '--password', 'hush']));
+  expect(output).toContain('unknown command');
+  expect(output).not.toContain('hush');
+});
+
+test.each([
+  ['an error reply', 'ACL SETUSER default -get', 'a request was answered NOPERM'],
+  ['a missing key', 'FLUSHALL', 'has disappeared'],
+  ['lost connections', 'CLIENT KILL TYPE normal', /closed|reset|pipe/i],
+])('%s ends the run without figures', async (_, command, message) => {
+  const { address, client } = await startServer('Kvasir');
+  const process = await startLoading(client, address);
+  await run(client, command);
+  expect(await failure(process)).toMatch(message);
+  expect(await client.send('DBSIZE')).toBe(0);
+});
+
+test("stops at the first eviction, also of another database's key", async () => {
+  const { address, client } = await startServer(
+    'Kvasir',
+    '--maxmemory',
+    '100mb',
+    '--maxmemory-policy',
+    'allkeys-lru',
+    '--database-maxmemory',
+    '1 1mb',
+  );
+  const process = await startLoading(client, address);
+  await run(
+    client,
+    'SELECT 1',
+    ...Array.from({ length: 15 }, (_, i) => ['SET', `k${i}`, 'x'.repeat(100_000)]),
+    'SELECT 0',
+  );
+  expect(await failure(process)).toContain('it has evicted');
+  expect(await client.send('DBSIZE')).toBe(0);
+});
+
+test.each(['SIGKILL', 'SIGSTOP'])('names the keys that remain on a server after its %s', async (signal) => {
+  const { address, client } = await startServer('Kvasir');
+  const pid = Number((await info(client)).process_id);
+  const loading = await startLoading(client, address, '--timeout', 3000);
+  process.kill(pid, signal);
+  if (signal === 'SIGSTOP') onTestFinished(() => void process.kill(pid, 'SIGCONT'));
+  expect(await failure(loading)).toMatch(/Keys named kvasir-benchmark:\w+:\* may remain on .* expire within/);
+});
+
+test('loads every primary of a cluster, and follows its keys when slots move', async () => {
+  const nodes = await createCluster(2);
+  const [first, second] = nodes.map(addressOf) as [string, string];
+  const sizes = () => Promise.all(nodes.map(({ client }) => client.send('DBSIZE')));
+  expect(await failure(start([first, second]))).toContain('are the same server or cluster');
+  expect((await results([first])).servers[0].settings.primaries).toBe('2');
+  for (const { client } of nodes) {
+    expect((await info(client)).cmdstat_get).toMatch(/rejected_calls=0,failed_calls=0/);
+    await run(client, 'CONFIG RESETSTAT');
+  }
+  const process = await startLoading(nodes[0]!.client, second);
+  expect(await sizes()).toEqual([150, 150]);
+  const target = String(await nodes[1]!.client.send('CLUSTER', 'MYID'));
+  await run(nodes[0]!.client, `CLUSTER MIGRATESLOTS SLOTSRANGE 0 99 NODE ${target}`);
+  expect(await failure(process)).toContain('Try again when no slots move');
+  expect(await sizes()).toEqual([0, 0]);
+});
