@@ -27,4 +27,11 @@ inline void prefetch_for_write(const void* p) {
 #endif
 }
 
+// Prefetches a small object. Slabs do not align it to cache lines, so even a short one may lie in two.
+[[gnu::always_inline]] inline void prefetch_small(const void* p) {
+  constexpr int kTypicalBytes = 32;
+  prefetch(p);
+  prefetch(static_cast<const char*>(p) + kTypicalBytes - 1);
+}
+
 }  // namespace kvasir

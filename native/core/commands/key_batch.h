@@ -35,25 +35,21 @@ bool for_each_key(const Call& call, int first, int end, int step, F&& f) {
   return true;
 }
 
-// A Lookahead over every `step`th argument, up to the last.
-class ElementLookahead {
- public:
-  explicit ElementLookahead(const Call& call, size_t step = 1)
-      : call_(call), ahead_(call.argv.size(), step, {call.argv.data()}) {}
-
-  template <class Traits>
-  [[gnu::always_inline]] uint64_t hash(const Dict<Traits>* dict, int arg) {
-    return ahead_.hash(dict, static_cast<size_t>(arg), call_.known_hash(arg));
+// Calls f(argument index, hash or 0) for the elements at arguments first, first + step, … up to the last.
+// dict_of() returns the collection's hash table, or null if it has none. If it has none at the start, no
+// element is hashed.
+template <class DictOf, class F>
+[[gnu::always_inline]] inline void for_each_element(const Call& call, int first, int step,
+                                                    const DictOf& dict_of, F&& f) {
+  const int end = call.argc();
+  if (dict_of() == nullptr) {
+    for (int i = first; i < end; i += step) f(i, uint64_t{0});
+    return;
   }
-
- private:
-  struct ArgumentAt {
-    const Slice* argv;
-    Slice operator()(size_t i) const { return argv[i]; }
-  };
-
-  const Call& call_;
-  Lookahead<ArgumentAt> ahead_;
-};
+  Lookahead ahead(call.argv.size(), static_cast<size_t>(step),
+                  [argv = call.argv.data()](size_t i) { return argv[i]; });
+  for (int i = first; i < end; i += step)
+    f(i, ahead.hash(dict_of(), static_cast<size_t>(i), call.known_hash(i)));
+}
 
 }  // namespace kvasir

@@ -95,4 +95,15 @@ struct Bucket {
 static_assert(sizeof(Bucket) == 64);
 static_assert(offsetof(Bucket, meta) == 7, "match_bytes reads eight bytes from tags");
 
+inline uint64_t reverse_bits(uint64_t v) {
+  v = ((v >> 1) & 0x5555555555555555ULL) | ((v & 0x5555555555555555ULL) << 1);
+  v = ((v >> 2) & 0x3333333333333333ULL) | ((v & 0x3333333333333333ULL) << 2);
+  v = ((v >> 4) & 0x0f0f0f0f0f0f0f0fULL) | ((v & 0x0f0f0f0f0f0f0f0fULL) << 4);
+  return __builtin_bswap64(v);
+}
+// The cursor of a scan after the bucket `cursor & mask`. It counts with the bits reversed.
+inline uint64_t next_cursor(uint64_t cursor, uint64_t mask) {
+  return reverse_bits(reverse_bits(cursor | ~mask) + 1);
+}
+
 }  // namespace kvasir::dict

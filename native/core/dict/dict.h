@@ -171,14 +171,22 @@ class Dict {
   [[gnu::always_inline]] void prefetch_bucket(uint64_t h) const {
     if (table_[0] != nullptr) kvasir::prefetch(chain_of(h).top);
   }
-  [[gnu::always_inline]] void prefetch_elem(uint64_t h) const {
-    if (table_[0] == nullptr) return;
-    const auto [b, extra, t] = chain_of(h);
+  [[gnu::always_inline]] void prefetch_elem(uint64_t h) const { prefetch_in(nullptr, h); }
+  // Stage 2 for callers that follow the chain. Begin with a null bucket, and pass each result to the next
+  // stage until it is null.
+  [[gnu::always_inline]] const Bucket* prefetch_in(const Bucket* b, uint64_t h) const {
+    if (table_[0] == nullptr) return nullptr;
+    const Chain chain = chain_of(h);
+    if (b == nullptr) b = chain.top;
     for (unsigned m = b->match(tag_of(h)); m != 0; m &= m - 1) {
-      const uint64_t bits = b->slots[lowest(m)] ^ extra;
-      if (bits >> dict::kAddressBits == 0) return prefetch(std::bit_cast<Elem>(bits));
+      const uint64_t bits = b->slots[lowest(m)] ^ chain.extra;
+      if (bits >> dict::kAddressBits != 0) continue;
+      prefetch(std::bit_cast<Elem>(bits));
+      return nullptr;
     }
-    if (b->chained()) kvasir::prefetch(b->child());
+    if (!b->chained()) return nullptr;
+    kvasir::prefetch(b->child());
+    return b->child();
   }
 
   // Returns the element that most likely has this hash, or none if the chain's first bucket has no candidate.
@@ -337,7 +345,7 @@ class Dict {
     });
     if (paused_ == 1 && top->chained()) close_holes(c.table, top);
     resume_rehash();
-    return after(cursor, c.mask);
+    return dict::next_cursor(cursor, c.mask);
   }
   // The const form of scan(). Like ConstIterator it may close holes in the buckets, which changes no element.
   template <class F>
@@ -346,7 +354,7 @@ class Dict {
   }
   // Whether a scan at this cursor has already passed this hash. Cursor 0 means the start.
   [[nodiscard]] static bool scan_passed(uint64_t cursor, uint64_t h) {
-    return reverse_bits(h) < reverse_bits(cursor);
+    return dict::reverse_bits(h) < dict::reverse_bits(cursor);
   }
   // Whether the step from this cursor may emit elements again, because the array has shrunk and the cursor
   // points into the middle of a chain.
@@ -356,7 +364,7 @@ class Dict {
   // Lookahead for long scans. scan_next() is the cursor that scan() would return if nothing changed. The
   // prefetches fetch a step's bucket, then (reading the bucket) its elements.
   [[nodiscard]] uint64_t scan_next(uint64_t cursor) const {
-    return table_[0] == nullptr ? 0 : after(cursor, scan_class(cursor).mask);
+    return table_[0] == nullptr ? 0 : dict::next_cursor(cursor, scan_class(cursor).mask);
   }
   void prefetch_scan_bucket(uint64_t cursor) const {
     if (table_[0] == nullptr) return;
@@ -651,16 +659,6 @@ class Dict {
     const uint64_t mask0 = mask(0);
     if ((cursor & mask0) >= cursor_) return {0, mask0, static_cast<size_t>(cursor & mask0)};
     return {1, std::max(mask0, mask(1)), static_cast<size_t>(cursor & mask(1))};
-  }
-  // The next class in the order of reversed bits.
-  static uint64_t after(uint64_t cursor, uint64_t mask) {
-    return reverse_bits(reverse_bits(cursor | ~mask) + 1);
-  }
-  static uint64_t reverse_bits(uint64_t v) {
-    v = ((v >> 1) & 0x5555555555555555ULL) | ((v & 0x5555555555555555ULL) << 1);
-    v = ((v >> 2) & 0x3333333333333333ULL) | ((v & 0x3333333333333333ULL) << 2);
-    v = ((v >> 4) & 0x0f0f0f0f0f0f0f0fULL) | ((v & 0x0f0f0f0f0f0f0f0fULL) << 4);
-    return __builtin_bswap64(v);
   }
 
   // Calls f(slot word) along a chain. f may erase elements and insert others as long as rehashing is paused.

@@ -37,7 +37,12 @@ class Lookahead {
       hashes_[size] = Traits::hash(key_at_(index));
       dict.prefetch_bucket(hashes_[size]);
     }
-    for (size_t i = 0; i < size; i++) dict.prefetch_elem(hashes_[i]);
+    // In a full table, many elements are in a child bucket.
+    std::array<const dict::Bucket*, kBatch> children;
+    for (size_t i = 0; i < size; i++) children[i] = dict.prefetch_in(nullptr, hashes_[i]);
+    for (size_t i = 0; i < size; i++) {
+      if (children[i] != nullptr) dict.prefetch_in(children[i], hashes_[i]);
+    }
     next_ = 0;
     size_ = size;
   }

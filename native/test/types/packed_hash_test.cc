@@ -41,7 +41,8 @@ int64_t edge_number(Rng& rng) {
 }
 
 std::string edge_text(Rng& rng) {
-  constexpr size_t kLengths[] = {0, 1, 63, 64, 127, 128, 231, 232, 255, 256, 4095, 4096, 65535, 65536};
+  constexpr size_t kLengths[] = {0,   1,   63,  64,  127,  128,  229,   230,
+                                 231, 232, 255, 256, 4095, 4096, 65535, 65536};
   constexpr const char* kNotCanonical[] = {"-0", "00", "+1", "1 ", "-", "9223372036854775808", "1.0"};
   switch (rng.below(6)) {
     case 0:
@@ -57,20 +58,22 @@ std::string edge_text(Rng& rng) {
 }
 
 void check_packed(const PackedHashView& hash, const Fields& model) {
-  CHECK(hash.size() == model.size() && hash.own_bytes() <= mem_usable(hash.address()));
+  CHECK(hash.is_consistent() && hash.size() == model.size() &&
+        hash.own_bytes() <= mem_usable(hash.address()));
   int64_t earliest = PackedHash::kNever;
   bool dated = false;
-  PackedHash::Pos at = hash.begin();
+  PackedHash::Pos at = hash.begin(), reading = at;
   for (const Field& field : model) {
     PackedHash::Record record;
-    CHECK(hash.find(field.name) == at && hash.read(at, &record) == hash.next(at));
+    CHECK(hash.find(field.name) == at && hash.find(field.name, hash.begin()) == at);
+    reading = hash.read(reading, &record);
     CHECK((Field{text_of(record.name), text_of(record.value), record.deadline} == field));
     at = hash.next(at);
     if (field.deadline == kNoExpiry) continue;
     dated = true;
     earliest = std::min(earliest, field.deadline);
   }
-  CHECK(at == hash.end() && hash.has_deadlines() == dated && hash.earliest() == earliest);
+  CHECK(at == hash.end() && reading == at && hash.has_deadlines() == dated && hash.earliest() == earliest);
 }
 
 // The listpack must be the one that appending the same texts gives, byte for byte.
@@ -89,16 +92,26 @@ void check_listpack(const PackedHashView& hash, const Fields& model) {
   expected.destroy();
 }
 
-void change_packed(Rng& rng, bool dated, PackedHash* hash, Fields* model) {
-  const std::string name =
-      !model->empty() && rng.below(3) > 0 ? (*model)[rng.below(model->size())].name : edge_text(rng);
-  const int64_t deadline = dated && rng.below(2) == 0 ? edge_number(rng) & INT64_MAX : kNoExpiry;
+void change_packed(Rng& rng, bool dated, bool few_names, PackedHash* hash, Fields* model) {
+  const std::string name = few_names                             ? "field" + std::to_string(rng.below(8))
+                           : !model->empty() && rng.below(3) > 0 ? (*model)[rng.below(model->size())].name
+                                                                 : edge_text(rng);
+  // Most deadlines equal one that the hash has.
+  const int64_t deadline = !dated || rng.below(2) == 0                 ? kNoExpiry
+                           : hash->has_deadlines() && rng.below(4) > 0 ? hash->earliest()
+                                                                       : edge_number(rng) & INT64_MAX;
   const auto field = std::ranges::find(*model, name, &Field::name);
   const PackedHash::Pos at = hash->find(name);
   CHECK((at == hash->end()) == (field == model->end()));
   if (field == model->end()) {
-    model->push_back({name, edge_text(rng), deadline});
-    return hash->append(name, model->back().value, deadline);
+    const Field added{name, edge_text(rng), deadline};
+    hash->append(name, added.value, deadline);
+    // An absent field gets its old place back.
+    auto place = model->begin();
+    for (PackedHash::Pos i = hash->begin(); i != hash->find(name); i = hash->next(i)) ++place;
+    CHECK(place == model->end() || hash->shares_names());
+    model->insert(place, added);
+    return;
   }
   switch (rng.below(4)) {
     case 0:
@@ -318,12 +331,12 @@ TEST(records_match_a_model) {
   const HeapScope heap;
   const size_t used = mem_used();
   int shared_steps = 0;
-  for (uint64_t seed = 1; seed <= 50; seed++) {
+  for (uint64_t seed = 1; seed <= 90; seed++) {
     Rng rng(seed);
     PackedHash hash = PackedHash::make();
     Fields model;
     for (int step = 0; step < 150; step++) {
-      change_packed(rng, seed % 3 != 0 && (seed <= 20 || step >= 100), &hash, &model);
+      change_packed(rng, seed % 3 != 0 && (seed <= 20 || seed > 50 || step >= 100), seed > 60, &hash, &model);
       check_packed(hash, model);
       const size_t bytes = hash.bytes();
       for (unsigned offer = 0; seed > 20 && offer < SharedNames::kOffers; offer++) hash.share_names();
@@ -403,6 +416,31 @@ TEST(a_command_with_many_fields_equals_one_for_each) {
     shared += c.encoding != Encoding::kHashtable && PackedHashView(c.data).shares_names() ? 1 : 0;
   }
   CHECK(encodings.size() == 3 && shared > 20);
+}
+
+TEST(equal_deadlines_are_stored_once) {
+  CommandBench b;
+  const auto hash = [&] { return PackedHashView(b.entry("h")->collection().data); };
+  b.run("HSET h a 1 b 2 c 3");
+  b.run("HPEXPIRE h 50 FIELDS 3 a b c");
+  const size_t bytes = hash().bytes();
+  for (const char* refresh : {"HPEXPIRE h 90 FIELDS 3 c a b", "HPEXPIRE h 40 LT FIELDS 3 a b c",
+                              "HGETEX h PX 70 FIELDS 3 a b c", "HSETEX h PX 60 FIELDS 3 b 2 a 1 c 3"}) {
+    b.run(refresh);
+    CHECK(hash().common_count() == 3 && hash().bytes() == bytes);
+    CHECK(hash_filed_ms(b.entry("h")->collection()) <= hash().earliest());
+  }
+  CHECK_EQ(b.run("HPEXPIRE h 10 GT FIELDS 3 a b c"), "*3 :0 :0 :0");
+  CHECK_EQ(b.run("HPEXPIRE h 80 GT FIELDS 3 a b a"), "*3 :1 :1 :0");
+  CHECK_EQ(b.run("HPTTL h FIELDS 3 a b c"), "*3 :80 :80 :60");
+  // A hash whose deadlines differ now and then is not converted each time.
+  b.run("HPEXPIRE h 80 FIELDS 3 a b c");
+  CHECK_EQ(hash().common_count(), 0U);
+  b.run("HSET h a 1 b 2 c 3");
+  b.run("HPEXPIRE h 5 FIELDS 3 a b c");
+  CHECK_EQ(hash().common_count(), 3U);
+  b.core.keyspace.now_ms += 6;
+  CHECK_EQ(b.run("HPEXPIRE h 80 FIELDS 3 a b c"), "*3 :-2 :-2 :-2");
 }
 
 TEST(outgrowing_the_packed_form_keeps_the_place_in_the_expiry_index) {

@@ -58,15 +58,31 @@ TEST(expiry_of_fields_never_raises_memory) {
     run_for_keys(b, {"HSET # a 1 " + std::string(60, 'n') + " 2"});
     CHECK(shares(b, "k29") && SharedNames::saved_bytes() > 1000);
     run_for_keys(b, {dating, "HSET # later 3"});
-    CHECK(!shares(b, "k29"));
-    CHECK_EQ(SharedNames::saved_bytes(), size_t{0});
+    CHECK(shares(b, "k29"));
     Keyspace& ks = b.core.keyspace;
     ks.now_ms += 11;
     const size_t before = mem_used();
     for (bool looked = true; looked;) ks.expire_fields(ks.db(0), 10, &looked);
     CHECK_EQ(ks.stats.expired_fields, uint64_t{30});
-    CHECK(mem_used() <= before);
+    CHECK(mem_used() <= before && shares(b, "k29"));
+    CHECK_EQ(b.run("HMGET k29 new later"), "*2 $-1 $1 3");
   }
+}
+
+TEST(a_field_that_comes_and_goes_keeps_the_names_shared) {
+  CommandBench b;
+  run_for_keys(b, {"HSETEX # EX 100 FIELDS 3 firstname a lastname b address c"});
+  const size_t saved = SharedNames::saved_bytes();
+  for (const std::string name : {"firstname", "lastname", "address"}) {
+    CHECK_EQ(b.run("HDEL k29 " + name), ":1");
+    CHECK(b.run("HLEN k29") == ":2" && b.run("HEXISTS k29 " + name) == ":0");
+    CHECK_EQ(SharedNames::saved_bytes(), saved);
+    CHECK_EQ(b.run("HSET k29 " + name + " d"), ":1");
+    CHECK_EQ(SharedNames::saved_bytes(), saved);
+  }
+  b.run("HDEL k29 firstname address");
+  b.run("HSET k29 other e");
+  CHECK_EQ(b.run("HGETALL k29"), "*4 $8 lastname $1 d $5 other $1 e");
 }
 
 TEST(a_load_shares_names_that_arrive_far_apart) {

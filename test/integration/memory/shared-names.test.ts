@@ -6,11 +6,16 @@ import { infoField } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
 import { jobReaches, startMigration } from '../../support/slot-migration.js';
 
-/** 200 groups of 6 hashes that all share their names: the first ones of each group, which do not, are deleted. */
+/** 200 groups of 6 hashes that all share their names: the first ones of each group, which do not, are deleted. ARGV[1] fields of each have a TTL. */
 const FILL = `for group = 1, 200 do
   local fields = {}
   for i = 1, 10 do fields[2 * i - 1] = group .. string.rep('n', 40) .. i; fields[2 * i] = i end
   for i = 1, 16 do server.call('HSET', '{b}' .. group .. ':' .. i, unpack(fields)) end
+  for i = 1, 16 do
+    for f = 1, tonumber(ARGV[1]) do
+      server.call('HEXPIRE', '{b}' .. group .. ':' .. i, 10000 * f, 'FIELDS', 1, fields[2 * f - 1])
+    end
+  end
   for i = 1, 10 do server.call('DEL', '{b}' .. group .. ':' .. i) end
 end`;
 const RESTORE = `local dumps = {}
@@ -35,11 +40,11 @@ beforeAll(async () => {
 });
 afterAll(() => Promise.all([source.server.kill(), target.server.kill()]));
 
-async function fill(): Promise<number> {
+async function fill(ttls = 0): Promise<number> {
   expect(
     await source.client.pipeline([
       ['FLUSHALL', 'SYNC'],
-      ['EVAL', FILL, 1, 'b'],
+      ['EVAL', FILL, 1, 'b', ttls],
     ]),
   ).toEqual(['OK', null]);
   return saved(source.client);
@@ -82,12 +87,17 @@ const copies: Record<string, (client: RespClient) => Promise<RespClient>> = {
   'a slot migration': async () => {
     await startMigration(source, target);
     await jobReaches(target, /^success/);
-    return target.client;
+    [source, target] = [target, source];
+    return source.client;
   },
 };
 
-test.each(Object.entries(copies))('names stay shared through %s', async (_, copy) => {
-  const before = await fill();
+const cases = Object.entries(copies).flatMap(([through, copy]) =>
+  [0, 10].map((ttls) => ({ through, copy, ttls })),
+);
+
+test.each(cases)('names stay shared through $through, with $ttls TTLs', async ({ copy, ttls }) => {
+  const before = await fill(ttls);
   expect(before).toBeGreaterThan(400_000);
   expect(await saved(await copy(source.client))).toBeGreaterThan(0.75 * before);
 });

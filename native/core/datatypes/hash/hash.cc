@@ -75,12 +75,7 @@ int64_t set_pairs(const Call& call) {
       revived++;
     }
   };
-  if (call.argc() == 4 || hash.dict() == nullptr) {
-    for (int i = 2; i < call.argc(); i += 2) set(i, call.known_hash(i));
-  } else {
-    ElementLookahead ahead(call, 2);
-    for (int i = 2; i < call.argc(); i += 2) set(i, ahead.hash(hash.dict(), i));
-  }
+  call.argc() == 4 ? set(2, call.known_hash(2)) : hash.for_each_field(2, 2, set);
   hash.report_expired(revived);
   hash.changed_without_event(pairs.count());
   hash.add_field_event("hset", call.argv.subspan(2), 2);
@@ -127,12 +122,12 @@ void hmget_command(Call& call) {
   const CollectionView c = found ? found.collection() : CollectionView{};
   call.reply().array(call.argc() - 2);
   FieldSearch search;
-  ElementLookahead ahead(call);
-  for (int i = 2; i < call.argc(); i++) {
+  const auto reply_one = [&](int i, uint64_t known) __attribute__((always_inline)) {
     HashValue value;
-    const bool exists = found && hash_get(c, search, call.arg(i), clock, &value, ahead.hash(hash_dict(c), i));
+    const bool exists = found && hash_get(c, search, call.arg(i), clock, &value, known);
     exists ? reply_value(call, value) : call.reply().null();
-  }
+  };
+  for_each_element(call, 2, 1, [c] { return hash_dict(c); }, reply_one);
 }
 
 enum Parts : unsigned { kFields = 1, kValues = 2 };
@@ -270,12 +265,9 @@ void hdel_command(Call& call) {
   if (!check_type(call, hash, Type::kHash)) return;
   if (!hash.exists()) return call.reply().integer(0);
   ChangedFields deleted(call, hash.had_deadlines());
-  ElementLookahead ahead(call);
-  for (int i = 2; i < call.argc(); i++) {
-    if (!hash.remove_field(call.arg(i), ahead.hash(hash.dict(), i))) continue;
-    deleted.add(call.arg(i));
-    if (hash_size(hash.view()) == 0) break;
-  }
+  hash.for_each_field(2, 1, [&](int i, uint64_t known) {
+    if (hash.remove_field(call.arg(i), known)) deleted.add(call.arg(i));
+  });
   deleted.declare(hash, "hdel");
   if (deleted.count() > 0) deleted.propagate_removal();
   call.reply().integer(static_cast<int64_t>(deleted.count()));

@@ -74,13 +74,19 @@ void expire_hash_fields(const Call& call, TimeUnit unit, int64_t base_ms) {
 
   call.reply().array(call.argc() - list.first);
   ChangedFields changed(call);
-  ElementLookahead ahead(call);
-  for (int i = list.first; i < call.argc(); i++) {
-    const FieldExpireResult dated =
-        set_field_deadline(hash, call.arg(i), ahead.hash(hash.dict(), i), deadline, conditions);
+  const auto report = [&](int i, FieldExpireResult dated) {
     if (dated == FieldExpireResult::kDeadlineSet || dated == FieldExpireResult::kExpired)
       changed.add(call.arg(i));
     call.reply().integer(static_cast<int64_t>(dated));
+  };
+  if (const int64_t common = hash.common_deadline(list.first);
+      common != kNoExpiry && !hash.clock().past(deadline) && condition_holds(conditions, common, deadline)) {
+    hash.redate_common(deadline);
+    for (int i = list.first; i < call.argc(); i++) report(i, FieldExpireResult::kDeadlineSet);
+  } else {
+    hash.for_each_field(list.first, 1, [&](int i, uint64_t known) {
+      report(i, set_field_deadline(hash, call.arg(i), known, deadline, conditions));
+    });
   }
   if (changed.count() == 0) return;
   const bool expired = hash.clock().past(deadline);
@@ -106,12 +112,11 @@ void hpersist_command(Call& call) {
   if (!check_type(call, hash, Type::kHash)) return;
   call.reply().array(call.argc() - list.first);
   ChangedFields changed(call);
-  ElementLookahead ahead(call);
-  for (int i = list.first; i < call.argc(); i++) {
-    const FieldPersisted persisted = persist_field(hash, call.arg(i), ahead.hash(hash.dict(), i));
+  hash.for_each_field(list.first, 1, [&](int i, uint64_t known) {
+    const FieldPersisted persisted = persist_field(hash, call.arg(i), known);
     if (persisted == FieldPersisted::kPersisted) changed.add(call.arg(i));
     call.reply().integer(static_cast<int64_t>(persisted));
-  }
+  });
   if (changed.count() == 0) return;
   changed.propagate_deadline(kNoExpiry);
   changed.declare(hash, "hpersist");
@@ -126,18 +131,18 @@ void report_deadlines(const Call& call, TimeUnit unit, bool remaining) {
   const FieldClock clock = call.ks().field_clock();
   call.reply().array(call.argc() - list.first);
   FieldSearch search;
-  ElementLookahead ahead(call);
-  for (int i = list.first; i < call.argc(); i++) {
+  const CollectionView c = found ? found.collection() : CollectionView{};
+  const auto reply_one = [&](int i, uint64_t known) {
     HashValue value;
-    if (!found || !hash_get(found.collection(), search, call.arg(i), clock, &value,
-                            ahead.hash(hash_dict(found.collection()), i))) {
+    if (!found || !hash_get(c, search, call.arg(i), clock, &value, known)) {
       call.reply().integer(-2);
     } else if (value.deadline == kNoExpiry) {
       call.reply().integer(-1);
     } else {
       call.reply().integer(deadline_as_reply(value.deadline, unit, remaining, call.ks().now_ms));
     }
-  }
+  };
+  for_each_element(call, list.first, 1, [c] { return hash_dict(c); }, reply_one);
 }
 
 void httl_command(Call& call) { report_deadlines(call, TimeUnit::kSeconds, true); }

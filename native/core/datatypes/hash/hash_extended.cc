@@ -75,12 +75,12 @@ class SetWithDeadline {
     }
     const bool keep = options_.has(kOptKeepTtl);
     std::vector<Slice> revived;
-    ElementLookahead ahead(call_, 2);
-    for (int i = list_.first; i < call_.argc(); i += 2) {
-      const HashStored stored =
-          hash.set_field(call_.arg(i), hash.input(i + 1), deadline_, keep, ahead.hash(hash.dict(), i));
+    if (deadline_ != kNoExpiry && hash.common_deadline(list_.first, 2) != kNoExpiry)
+      hash.redate_common(deadline_);
+    hash.for_each_field(list_.first, 2, [&](int i, uint64_t known) {
+      const HashStored stored = hash.set_field(call_.arg(i), hash.input(i + 1), deadline_, keep, known);
       if (stored == HashStored::kRevived) revived.push_back(call_.arg(i));
-    }
+    });
     for (const Slice field : revived) hash.name_field(field);
     hash.report_expired(revived.size());
     if (call_.propagating()) {
@@ -177,17 +177,15 @@ class GetWithDeadline {
     if (!check_type(call_, hash, Type::kHash) || !parse_time(hash.clock())) return;
     call_.reply().array(call_.argc() - list_.first);
     ChangedFields changed(call_);
-    ElementLookahead ahead(call_);
-    for (int i = list_.first; i < call_.argc(); i++) {
+    const bool redated = action_ == Action::kDate && hash.common_deadline(list_.first) != kNoExpiry;
+    if (redated) hash.redate_common(deadline_);
+    hash.for_each_field(list_.first, 1, [&](int i, uint64_t known) __attribute__((always_inline)) {
       const Slice field = call_.arg(i);
       HashValue value;
-      if (!hash.get_field(field, &value, ahead.hash(hash.dict(), i))) {
-        call_.reply().null();
-        continue;
-      }
+      if (!hash.get_field(field, &value, known)) return call_.reply().null();
       reply_value(call_, value);
-      if (change(hash, field, value.deadline)) changed.add(field);
-    }
+      if (redated || change(hash, field, value.deadline)) changed.add(field);
+    });
     finish(hash, changed);
   }
 
@@ -261,12 +259,10 @@ void hgetdel_command(Call& call) {
   // Servers before Valkey 9.1 and Redis 8 lack this command, so replicas and migration targets are sent HDEL.
   ChangedFields deleted(call,
                         hash.had_deadlines() || call.core.replication.recording() || call.ks().clustered());
-  ElementLookahead ahead(call);
-  for (int i = list.first; i < call.argc(); i++) {
-    const uint64_t known = ahead.hash(hash.dict(), i);
+  hash.for_each_field(list.first, 1, [&](int i, uint64_t known) {
     reply_field(call, hash.view_or_none(), call.arg(i), hash.clock(), known);
     if (hash.remove_field(call.arg(i), known)) deleted.add(call.arg(i));
-  }
+  });
   deleted.declare(hash, "hdel");
   if (deleted.count() > 0) deleted.propagate_removal();
 }

@@ -12,8 +12,9 @@ namespace kvasir {
 
 void HashWriter::share_names() {
   if (!call_.core.settings.encodings.hash_share_field_names) return;
-  // The base of an AOF and a slot import create each small hash with one command.
-  if (!existed_ &&
+  // The base of an AOF and a slot import create each small hash with one command, or with one for each field
+  // that has a deadline.
+  if ((!existed_ || had_deadlines_) &&
       (call_.ks().is_loading() || (call_.ks().clustered() && call_.db().hidden(call_.key(1).slot)))) {
     hash_share_loaded_names(&edit());
   } else {

@@ -40,6 +40,12 @@ class HashWriter : public KeyWriter {
   [[nodiscard]] CollectionView view_or_none() const { return exists() ? view() : CollectionView{}; }
   [[nodiscard]] const Dict<HashFieldTraits>* dict() const { return exists() ? hash_dict(view()) : nullptr; }
 
+  // for_each_element() over the fields of this hash.
+  template <class F>
+  [[gnu::always_inline]] void for_each_field(int first, int step, F&& f) const {
+    for_each_element(call_, first, step, [this] { return dict(); }, f);
+  }
+
   bool get_field(Slice field, HashValue* value, uint64_t hash = 0) {
     return exists() && hash_get(view(), search_, field, clock_, value, hash);
   }
@@ -66,6 +72,13 @@ class HashWriter : public KeyWriter {
   [[gnu::noinline]] HashStored set_field_undoably(Slice field, const HashInput& value);
   // Precondition: get_field() has just found the field.
   void redate_field(Slice field, int64_t deadline) { hash_redate(&edit(), search_, field, deadline); }
+  // hash_common_deadline() of every `step`th argument from `first` on.
+  [[nodiscard]] int64_t common_deadline(int first, size_t step = 1) const {
+    if (!had_deadlines_) return kNoExpiry;
+    return hash_common_deadline(view(), call_.argv.subspan(static_cast<size_t>(first)), step, clock_);
+  }
+  // Precondition: common_deadline() has just returned one.
+  void redate_common(int64_t deadline) { hash_redate_common(edit(), deadline); }
   // Also removes a field that has expired.
   bool purge_field(Slice field) {
     search_.forget();

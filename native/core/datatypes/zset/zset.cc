@@ -153,12 +153,8 @@ void zrem_command(Call& call) {
   if (!key.exists()) return call.reply().integer(0);
   Collection& c = key.edit();
   int64_t removed = 0;
-  ElementLookahead ahead(call);
-  for (int i = 2; i < call.argc(); i++) {
-    if (!zset_remove(&c, call.arg(i), ahead.hash(zset_dict(c), i))) continue;
-    removed++;
-    if (zset_size(c) == 0) break;
-  }
+  const auto remove = [&](int i, uint64_t known) { removed += zset_remove(&c, call.arg(i), known) ? 1 : 0; };
+  for_each_element(call, 2, 1, [&c] { return zset_dict(c); }, remove);
   key.changed(kNotifyZset, "zrem", static_cast<uint64_t>(removed));
   call.reply().integer(removed);
 }
@@ -289,7 +285,7 @@ void zscan_command(Call& call) {
   // The cursor precedes the members in the reply, so collect them first. The slices stay valid: nothing
   // changes.
   const CollectionView c = found.collection();
-  const bool big = c.encoding == Encoding::kSkiplist;
+  const bool big = c.encoding != Encoding::kListpack;
   std::vector<std::pair<Slice, double>> members;
   const auto visit = [&](const Slice& member, double score) {
     if (!options.filtered || glob_match(options.pattern, member)) members.emplace_back(member, score);

@@ -85,11 +85,11 @@ void reply_for_members(const Call& call, const F& reply_one) {
   if (found.wrong) return;
   const CollectionView c = found ? found.collection() : CollectionView{};
   call.reply().array(call.argc() - 2);
-  ElementLookahead ahead(call);
-  for (int i = 2; i < call.argc(); i++) {
+  const auto look_up = [&](int i, uint64_t known) __attribute__((always_inline)) {
     double score = 0;
-    reply_one(found && zset_score(c, call.arg(i), &score, ahead.hash(zset_dict(c), i)) ? &score : nullptr);
-  }
+    reply_one(found && zset_score(c, call.arg(i), &score, known) ? &score : nullptr);
+  };
+  for_each_element(call, 2, 1, [c] { return zset_dict(c); }, look_up);
 }
 
 struct ScoredArgument {

@@ -1,6 +1,7 @@
 #include "types/hash/hash.h"
 
 #include <algorithm>
+#include <bitset>
 #include <limits>
 
 #include "base/check.h"
@@ -46,6 +47,7 @@ bool fits_packed_table(size_t fields, size_t bytes) {
 
 // Stores a PackedHash after a change, and converts it if it is over the limits of kPackedTable.
 void store_packed(Collection* c, const PackedHash& hash) {
+  DCHECK(c->encoding != Encoding::kPackedTable || hash.is_consistent());
   c->data = hash.data();
   if (c->encoding == Encoding::kPackedTable && !fits_packed_table(hash.size(), hash.bytes())) hash_to_big(c);
 }
@@ -236,6 +238,7 @@ bool hash_remove(Collection* c, Slice field, const FieldClock& clock, uint64_t h
     const PackedHash::Pos at = small.find(field);
     if (at == small.end() || clock.hides(small.deadline(at))) return false;
     small.erase(at);
+    DCHECK(small.is_consistent());
     c->data = small.data();
     return true;
   }
@@ -276,6 +279,26 @@ void hash_redate(Collection* c, FieldSearch& search, Slice field, int64_t deadli
 
 // ------------------------------------------------------------------ deadlines
 
+int64_t hash_common_deadline(CollectionView c, std::span<const Slice> fields, size_t step,
+                             const FieldClock& clock) {
+  if (c.encoding != Encoding::kPackedTable) return kNoExpiry;
+  const PackedHashView hash = packed(c);
+  if (hash.common_count() * step != fields.size()) return kNoExpiry;
+  if (clock.past(hash.earliest()) || clock.hides(hash.earliest())) return kNoExpiry;
+  FieldSearch search;
+  std::bitset<kPackedTableBytes> named;  // by position
+  for (size_t i = 0; i < fields.size(); i += step) {
+    if (!search.find(hash, fields[i]) || hash.deadline(search.last()) == kNoExpiry) return kNoExpiry;
+    const uint32_t record = search.last().record;
+    DCHECK(record < named.size());
+    if (named[record]) return kNoExpiry;
+    named[record] = true;
+  }
+  return hash.earliest();
+}
+
+void hash_redate_common(const Collection& c, int64_t deadline) { packed(c).set_common_deadline(deadline); }
+
 size_t hash_take_due(Collection* c, int64_t time, HashField** out, size_t max) {
   if (!is_big(*c)) {
     PackedHash small = packed(*c);
@@ -283,6 +306,7 @@ size_t hash_take_due(Collection* c, int64_t time, HashField** out, size_t max) {
     const size_t n = small.erase_due(time, max, [&](const PackedHash::Record& record) {
       *out++ = HashField::make(record.name.str(digits), {}, kNoExpiry);
     });
+    DCHECK(small.is_consistent());
     c->data = small.data();
     return n;
   }
@@ -359,6 +383,7 @@ size_t charge(CollectionView c) {
   return is_big(c) ? big_charge(big(c), big(c).dict.weight()) : packed(c).bytes();
 }
 size_t recount(CollectionView c) {
+  DCHECK(is_big(c) || packed(c).is_consistent());
   return is_big(c) ? big_charge(big(c), big(c).dict.recount_weight()) : charge(c);
 }
 

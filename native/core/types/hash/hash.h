@@ -19,9 +19,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 
 #include "base/hashing/hash.h"
 #include "base/math/rng.h"
+#include "base/prefetch.h"
 #include "dict/dict.h"
 #include "types/collection_walk.h"
 #include "types/hash/deadline_index.h"
@@ -37,6 +39,7 @@ struct HashFieldTraits {
   using Elem = HashField*;
   static Slice key(Elem f) { return f->field(); }
   static uint64_t hash(Slice s) { return hash_bytes(s); }
+  static void prefetch(const HashField* f) { prefetch_small(f); }
   static size_t weight(const HashField* f) { return f->field().size + f->value().size; }
 };
 
@@ -126,6 +129,12 @@ inline HashStored hash_set(Collection* c, const EncodingLimits& limits, Slice fi
 bool hash_remove(Collection* c, Slice field, const FieldClock& clock, uint64_t hash = 0);
 // Gives a field another deadline. Precondition: hash_get() has just found the field with `search`.
 void hash_redate(Collection* c, FieldSearch& search, Slice field, int64_t deadline);
+// If a packed hash has one deadline, which has not passed, and every `step`th of `fields` names exactly the
+// fields that have it, returns that deadline. Otherwise returns kNoExpiry.
+int64_t hash_common_deadline(CollectionView c, std::span<const Slice> fields, size_t step,
+                             const FieldClock& clock);
+// Changes that deadline at once. One hash_redate() for each field would store a deadline in each.
+void hash_redate_common(const Collection& c, int64_t deadline);
 
 // Removes up to `max` fields whose deadline is before `time`. The caller must destroy them, and may read only
 // their names.

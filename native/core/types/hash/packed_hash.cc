@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 #include "base/check.h"
 #include "base/math/numbers.h"
@@ -33,11 +34,11 @@ struct PackedHashView::Part {
     }
     text = s;
     const auto size = static_cast<uint32_t>(s.size);
-    head[0] = static_cast<uint8_t>(size < kInteger ? size : size <= UINT16_MAX ? kText16 : kText32);
-    head_size = size < kInteger ? 1 : size <= UINT16_MAX ? 3 : 5;
+    head[0] = static_cast<uint8_t>(size < kText16 ? size : size <= UINT16_MAX ? kText16 : kText32);
+    head_size = size < kText16 ? 1 : size <= UINT16_MAX ? 3 : 5;
     memcpy(head + 1, &size, sizeof size);
   }
-  // `kind` is kInteger or kDeadline.
+  // `kind` is the head byte for a number of one byte.
   static Part of_number(unsigned kind, int64_t v) {
     const auto size = static_cast<unsigned>(std::bit_width(static_cast<uint64_t>(v < 0 ? ~v : v))) / 8 + 1;
     Part part;
@@ -46,7 +47,13 @@ struct PackedHashView::Part {
     memcpy(part.head + 1, &v, sizeof v);
     return part;
   }
-  static Part of_deadline(int64_t ms) { return ms == kNoExpiry ? Part() : of_number(kDeadline, ms); }
+  static Part of_deadline(int64_t ms) { return ms == kNoExpiry ? Part() : of_number(kDeadline + 1, ms); }
+  static Part of_common_deadline() {
+    Part part;
+    part.head[0] = kDeadline;
+    part.head_size = 1;
+    return part;
+  }
   static Part of_item(const ListpackItem& item) {
     return item.is_int ? of_number(kInteger, item.number) : Part(item.text);
   }
@@ -90,7 +97,7 @@ class PackedHashView::Stride {
   [[gnu::always_inline]] uint32_t step(const uint8_t* base, uint32_t at) {
     if (const unsigned head = base[at]; head != head_) {
       size_ = skip(base, at) - at;
-      head_ = head < kText16 ? head : ~0U;
+      head_ = head == kText16 || head == kText32 ? ~0U : head;
     }
     return at + size_;
   }
@@ -100,12 +107,29 @@ class PackedHashView::Stride {
   uint32_t size_ = 0;
 };
 
+// find_between() for a hash with shared names and Deadlines.
+[[gnu::noinline]] PackedHashView::Pos PackedHashView::find_among_dated(const Part& wanted, Pos from,
+                                                                       Pos stop) const {
+  const uint8_t last = wanted.last_byte();
+  const uint8_t* const list = names()->data();
+  Stride name_stride, value_stride;
+  for (Pos at = from; at != stop;) {
+    const uint32_t after = name_stride.step(list, at.name);
+    const bool is_absent = p_[at.record] == kAbsent;
+    if (list[after - 1] == last && wanted.is_stored_at(list + at.name)) return is_absent ? stop : at;
+    at = {is_absent ? at.record + 1 : value_stride.step(p_, after_deadline(at.record)), after};
+  }
+  return stop;
+}
+
 [[gnu::always_inline]] inline PackedHashView::Pos PackedHashView::find_between(const Part& wanted, Pos from,
                                                                                Pos stop) const {
   // Names tend to differ at their ends, so the last byte is compared first.
   const uint8_t last = wanted.last_byte();
   Stride name_stride, value_stride;
   if (shares_names()) {
+    // A copy keeps the caller's Part in registers.
+    if (header().dated()) return find_among_dated(Part(wanted), from, stop);
     const uint8_t* const list = names()->data();
     for (Pos at = from; at != stop;) {
       const uint32_t after = name_stride.step(list, at.name);
@@ -123,7 +147,7 @@ class PackedHashView::Stride {
 }
 
 PackedHashView::Pos PackedHashView::find(Slice name) const {
-  return name.size > kMaxBytes ? end() : find_between(Part(name), begin(), end());
+  return name.size > kMaxBytes ? end() : find_between(Part(name), {first_record()}, end());
 }
 
 PackedHashView::Pos PackedHashView::find(Slice name, Pos from) const {
@@ -132,12 +156,13 @@ PackedHashView::Pos PackedHashView::find(Slice name, Pos from) const {
   if (name.size > kMaxBytes) return stop;
   const Part wanted(name);
   // Most often it is the very next field.
-  if (const Pos at = next(from);
+  if (const Pos at = after_record(from);
       at != stop &&
-      wanted.is_stored_at(shares_names() ? names()->data() + at.name : p_ + after_deadline(at.record)))
+      (shares_names() ? p_[at.record] != kAbsent && wanted.is_stored_at(names()->data() + at.name)
+                      : wanted.is_stored_at(p_ + after_deadline(at.record))))
     return at;
   if (const Pos at = find_between(wanted, from, stop); at != stop) return at;
-  const Pos at = find_between(wanted, begin(), from);
+  const Pos at = find_between(wanted, {first_record()}, from);
   return at == from ? stop : at;
 }
 
@@ -146,6 +171,21 @@ bool PackedHashView::is_field(Pos at) const {
     if (field == at) return field.name == at.name;
   }
   return false;
+}
+
+bool PackedHashView::is_consistent() const {
+  size_t fields = 0, dated = 0, marked = 0;
+  int64_t least = kNever;
+  Pos after_last{first_record()};
+  for (Pos at = begin(); at != end(); at = next(at), fields++) {
+    after_last = after_record(at);
+    if (deadline(at) == kNoExpiry) continue;
+    dated++;
+    marked += p_[at.record] == kDeadline ? 1 : 0;
+    least = std::min(least, deadline(at));
+  }
+  return fields == size() && after_last == end() && least == earliest() && has_deadlines() == (dated > 0) &&
+         marked == common_count() && (marked == 0 || marked == dated) && (shares_names() || absent() == 0);
 }
 
 size_t PackedHashView::footprint() const {
@@ -213,7 +253,8 @@ std::string PackedHash::sharable_names() const {
   if (!may_offer_names()) return {};
   std::string list;
   for (Pos at = begin(); at != end(); at = next(at)) {
-    list.append(reinterpret_cast<const char*>(p_) + at.record, skip(p_, at.record) - at.record);
+    const uint32_t name = after_deadline(at.record);
+    list.append(reinterpret_cast<const char*>(p_) + name, skip(p_, name) - name);
   }
   if (list.size() < SharedNames::kMinBytes || list.size() > SharedNames::kMaxBytes) list.clear();
   return list;
@@ -226,7 +267,9 @@ void PackedHash::share_names(NameOrigin origin) {
   const uint8_t* const from = p_;
   const uint32_t stop = own_bytes();
   uint32_t copied = 0;
-  for (uint32_t name = begin().record; name != stop; name = skip(from, copied)) {
+  const bool dated = header().dated();
+  for (uint32_t name = first_record(); name != stop; name = skip(from, copied)) {
+    if (dated) name = after_deadline(name);
     rest_end = copy_packed(rest_end, from + copied, name - copied);
     copied = skip(from, name);
     list_end = copy_packed(list_end, from + name, copied - name);
@@ -240,29 +283,88 @@ void PackedHash::share_names(NameOrigin origin) {
   mem_free(p_);
   const size_t total = stop - list_bytes;
   p_ = static_cast<uint8_t*>(memcpy(mem_alloc(total), rest, total));
-  header() = Header(shared, total);
+  header() = Header(shared, total, dated);
   CHECK(names() == shared);
 }
 
 PackedHash::Pos PackedHash::unshare_names(Pos at) {
-  const Header unshared(size(), bytes(), false);
-  auto* const start = static_cast<uint8_t*>(mem_alloc(unshared.bytes()));
+  const bool dated = header().dated();
+  auto* const start = static_cast<uint8_t*>(mem_alloc(bytes()));
   const uint8_t *const from = p_, *const list = names()->data();
   const uint32_t stop = own_bytes();
   uint8_t* to = start;
-  uint32_t copied = 0;
-  for (Pos field = begin(); field.record != stop;) {
-    const uint32_t value = field.record, next_name = skip(list, field.name);
+  uint32_t copied = 0, dropped = 0;
+  for (Pos field{first_record()}; field.record != stop;) {
+    const uint32_t next_name = skip(list, field.name);
+    if (dated && from[field.record] == kAbsent) {
+      to = copy_packed(to, from + copied, field.record - copied);
+      if (field.record < at.record) dropped += 1 + next_name - field.name;
+      copied = field.record + 1;
+      field = {copied, next_name};
+      continue;
+    }
+    const uint32_t value = after_deadline(field.record);
     to = copy_packed(to, from + copied, value - copied);
     to = copy_packed(to, list + field.name, next_name - field.name);
     copied = value;
     field = {skip(from, value), next_name};
   }
-  copy_packed(to, from + copied, stop - copied);
+  to = copy_packed(to, from + copied, stop - copied);
+  const Header unshared(size(), static_cast<size_t>(to - start), dated);
   destroy();
   p_ = start;
   header() = unshared;
-  return {at.record + at.name};
+  if (absent() > 0) {
+    deadlines().absent = 0;
+    p_ = static_cast<uint8_t*>(mem_realloc(p_, own_bytes()));
+  }
+  return {at.record + at.name - dropped};
+}
+
+PackedHash::Pos PackedHash::write_out_deadlines(Pos at) {
+  const Part part = Part::of_deadline(deadlines().earliest);
+  const size_t growth = part.size() - 1, added = deadlines().common * growth;
+  auto* const start = static_cast<uint8_t*>(mem_alloc(own_bytes() + added));
+  uint8_t* to = start;
+  uint32_t copied = 0;
+  Pos moved = at;
+  for (Pos field = begin(); field != end(); field = next(field)) {
+    if (p_[field.record] != kDeadline) continue;
+    to = part.write(copy_packed(to, p_ + copied, field.record - copied));
+    copied = field.record + 1;
+    if (field.record < at.record) moved.record += static_cast<uint32_t>(growth);
+  }
+  copy_packed(to, p_ + copied, own_bytes() - copied);
+  mem_free(std::exchange(p_, start));
+  header().resize(0, added);
+  deadlines().common = 0;
+  return moved;
+}
+
+PackedHash::Pos PackedHash::restore_absent(const Part& name, size_t record_size) {
+  const uint8_t* const list = names()->data();
+  Pos at{first_record()};
+  uint32_t unrecorded = 0;  // absent fields between end() and the name
+  while (!name.is_stored_at(list + at.name)) {
+    at.name = skip(list, at.name);
+    if (at.name == names()->bytes()) return {0};
+    if (at == end()) {
+      unrecorded++;
+    } else {
+      at.record = p_[at.record] == kAbsent ? at.record + 1 : skip(p_, value_at(at));
+    }
+  }
+  DCHECK(at == end() || p_[at.record] == kAbsent);
+  memset(resize(at.record, at == end() ? 0 : 1, unrecorded + record_size), kAbsent, unrecorded);
+  deadlines().absent--;
+  return {at.record + unrecorded, at.name};
+}
+
+void PackedHash::note_absent(size_t fields) {
+  deadlines().absent += static_cast<uint8_t>(fields);
+  uint32_t used = first_record();
+  for (Pos at = begin(); at != end(); at = next(at)) used = after_record(at).record;
+  resize(used, own_bytes() - used, 0);
 }
 
 bool PackedHash::extend_shared_names(const Part& name) {
@@ -273,7 +375,7 @@ bool PackedHash::extend_shared_names(const Part& name) {
   name.write(copy_packed(list, before->data(), before->bytes()));
   const SharedNames* const after = SharedNames::find({reinterpret_cast<const char*>(list), list_bytes});
   if (after == nullptr) return false;
-  header() = Header(after, own_bytes());
+  header() = Header(after, own_bytes(), header().dated());
   before->release();
   return true;
 }
@@ -295,24 +397,27 @@ uint8_t* PackedHash::resize(uint32_t at, size_t old_size, size_t new_size) {
 
 uint32_t PackedHash::make_dated() {
   if (header().dated()) return 0;
-  DCHECK(!shares_names());
   resize(sizeof(Header), 0, sizeof(Deadlines));
   header().set_dated();
-  deadlines() = {kNoExpiry, kNoExpiry};
+  deadlines() = {};
   return sizeof(Deadlines);
 }
 
 void PackedHash::find_earliest(Pos from) {
+  if (deadlines().common > 0) return;
   const int64_t old = deadlines().earliest;
   const uint32_t stop = own_bytes();
+  const bool named = !shares_names();
   int64_t least = kNoExpiry;
   uint32_t record = from.record;
-  for (size_t left = header().count(); left > 0; left--) {
-    if (record == stop) record = begin().record;
+  for (size_t left = size(); left > 0; left--) {
+    if (record >= stop) record = first_record();
+    while (p_[record] == kAbsent) record++;
     const int64_t ms = deadline({record});
     if (ms == old) return;
     if (ms != kNoExpiry && (least == kNoExpiry || ms < least)) least = ms;
-    record = skip(p_, skip(p_, after_deadline(record)));
+    record = skip(p_, after_deadline(record));
+    if (named) record = skip(p_, record);
   }
   deadlines().earliest = least;
 }
@@ -328,26 +433,26 @@ void PackedHash::update_earliest(Pos at, int64_t before, int64_t after) {
 void PackedHash::append(Slice name, Slice value, int64_t deadline) {
   const Part name_part(name), value_part(value);
   CHECK(!name_part.lies_in(*this) && !value_part.lies_in(*this));
-  if (shares_names() &&
-      (deadline != kNoExpiry || bytes() + name_part.size() + value_part.size() > kMaxSharingBytes ||
-       !extend_shared_names(name_part)))
-    unshare_names();
-  const bool named = !shares_names();
-  const size_t size = (named ? name_part.size() : 0) + value_part.size();
-  uint8_t* to;
-  if (deadline == kNoExpiry) {
-    to = resize(own_bytes(), 0, size);
-  } else {
-    const Part deadline_part = Part::of_deadline(deadline);
-    make_dated();
-    update_earliest(end(), kNoExpiry, deadline);
-    to = deadline_part.write(resize(own_bytes(), 0, deadline_part.size() + size));
+  if (shares_names()) {
+    const bool fits = bytes() + name_part.size() + value_part.size() <= kMaxSharingBytes;
+    if (fits && absent() > 0) {
+      if (const Pos at = restore_absent(Part(name), value_part.size()); at.record != 0) {
+        value_part.write(p_ + at.record);
+        set_deadline(at, deadline);
+        return;
+      }
+    }
+    if (!fits || absent() > 0 || !extend_shared_names(name_part)) unshare_names();
   }
+  const bool named = !shares_names();
+  const Pos at = end();
+  uint8_t* to = resize(at.record, 0, (named ? name_part.size() : 0) + value_part.size());
   if (named) {
     to = name_part.write(to);
     header().recount(0, 1);
   }
   value_part.write(to);
+  if (deadline != kNoExpiry) set_deadline(at, deadline);
 }
 
 PackedHash::Pos PackedHash::set_value(Pos at, Slice value) {
@@ -363,20 +468,41 @@ PackedHash::Pos PackedHash::set_value(Pos at, Slice value) {
 PackedHash::Pos PackedHash::set_deadline(Pos at, int64_t deadline) {
   const int64_t before = this->deadline(at);
   if (before == deadline) return at;
-  if (shares_names()) at = unshare_names(at);
-  const uint32_t record = at.record + make_dated();
-  const Part part = Part::of_deadline(deadline);
-  const size_t old_size = after_deadline(record) - record;
-  part.write(old_size == part.size() ? p_ + record : resize(record, old_size, part.size()));
-  update_earliest({record}, before, deadline);
-  return {record};
+  at.record += make_dated();
+  if (deadlines().common > 0 && deadline != kNoExpiry) {
+    if (before != kNoExpiry && deadlines().common == 1) {
+      set_common_deadline(deadline);
+      return at;
+    }
+    if (deadline != deadlines().earliest || deadlines().common == UINT8_MAX) at = write_out_deadlines(at);
+  }
+  const bool common = deadlines().common > 0 || deadlines().earliest == kNoExpiry;
+  const Part part =
+      common && deadline != kNoExpiry ? Part::of_common_deadline() : Part::of_deadline(deadline);
+  const size_t old_size = after_deadline(at.record) - at.record;
+  part.write(old_size == part.size() ? p_ + at.record : resize(at.record, old_size, part.size()));
+  if (common) deadline == kNoExpiry ? deadlines().common-- : deadlines().common++;
+  update_earliest(at, before, deadline);
+  return at;
+}
+
+void PackedHash::set_common_deadline(int64_t deadline) {
+  CHECK(common_count() > 0 && deadline != kNoExpiry);
+  deadlines().earliest = deadline;
 }
 
 void PackedHash::erase(Pos at) {
-  if (shares_names()) at = unshare_names(at);
+  if (shares_names() && !header().dated()) at = unshare_names(at);
   const int64_t before = deadline(at);
-  resize(at.record, next(at).record - at.record, 0);
-  header().recount(1, 0);
+  if (p_[at.record] == kDeadline) deadlines().common--;
+  const uint32_t size = after_record(at).record - at.record;
+  if (shares_names()) {
+    *resize(at.record, size, 1) = kAbsent;
+    note_absent(1);
+  } else {
+    resize(at.record, size, 0);
+    header().recount(1, 0);
+  }
   update_earliest(at, before, kNoExpiry);
 }
 

@@ -1,18 +1,22 @@
 // A small hash in one allocation, with its fields in the order of insertion. It exists only in memory: files
 // and DUMP payloads have Valkey's formats (datatypes/hash/hash_codec.cc).
 //
-//   | Header 8 | Deadlines 16, once a field has had one | record ... |
+//   | Header 8 | Deadlines 18, once a field has had one | record ... |
 //   record: | deadline, if any | name | value |
 //
 // Hashes with the same names in the same order can share them (shared_names.h). Their records then have no
-// name, and the Header points to the list of names. A hash with Deadlines never shares: an expiry would have
-// to copy the names back, and so raise memory use without any write.
+// name, and the Header points to the list of names. An expiry must not copy the names back, which would raise
+// memory use without any write. So a field that leaves a hash with Deadlines becomes *absent*: its name stays
+// in the list, and its record shrinks to one byte. Absent fields after the last present one have no record.
+//
+// While all deadlines are equal, the records have only a mark for the *common* deadline. A second deadline
+// writes them all out, and they stay so until no field has one.
 //
 // Each part of a record starts with a head byte:
 //
-//   0..231     text of that length           248   text, length u16
-//   232..239   integer of 1 to 8 bytes       249   text, length u32
-//   240..247   deadline of 1 to 8 bytes
+//   0..229     text of that length           240        the common deadline
+//   230, 231   text, length u16 or u32       241..248   deadline of 1 to 8 bytes
+//   232..239   integer of 1 to 8 bytes       249        the whole record of an absent field
 //
 // Text that is the canonical form of an int64 is stored as an integer, and every part has its shortest form,
 // so equal names have equal bytes.
@@ -53,7 +57,9 @@ class PackedHashView {
   explicit PackedHashView(const void* data) : p_(static_cast<uint8_t*>(const_cast<void*>(data))) {}
 
   [[nodiscard]] const void* address() const { return p_; }
-  [[nodiscard]] size_t size() const { return shares_names() ? names()->count() : header().count(); }
+  [[nodiscard]] size_t size() const {
+    return shares_names() ? names()->count() - absent() : header().count();
+  }
   [[nodiscard]] bool shares_names() const { return header().shared(); }
   // The size with the names, shared or not, so that sharing never decides a hash's encoding.
   [[nodiscard]] size_t bytes() const { return own_bytes() + (shares_names() ? names()->bytes() : 0); }
@@ -69,28 +75,33 @@ class PackedHashView {
   // The deadline under which the keyspace's expiry index holds the hash; see hash_filed_ms() in hash.h.
   [[nodiscard]] int64_t filed_ms() const { return header().dated() ? deadlines().filed_ms : kNoExpiry; }
 
-  [[nodiscard]] Pos begin() const {
-    return {static_cast<uint32_t>(sizeof(Header) + (header().dated() ? sizeof(Deadlines) : 0))};
-  }
+  // The number of fields with a deadline if it is stored once for all, and otherwise 0.
+  [[nodiscard]] size_t common_count() const { return header().dated() ? deadlines().common : 0; }
+
+  [[nodiscard]] Pos begin() const { return after_absent({first_record()}); }
   [[nodiscard]] Pos end() const { return {own_bytes()}; }
   // end() if no field has that name.
   [[nodiscard]] Pos find(Slice name) const;
   // The same, but the search begins with the field at `from` and wraps around.
   [[nodiscard]] Pos find(Slice name, Pos from) const;
-  [[nodiscard, gnu::always_inline]] Pos next(Pos at) const {
-    return {skip(p_, value_at(at)), shares_names() ? skip(names()->data(), at.name) : 0};
-  }
-  [[nodiscard]] int64_t deadline(Pos at) const {
+  [[nodiscard]] Pos next(Pos at) const { return after_absent(after_record(at)); }
+  [[nodiscard, gnu::always_inline]] int64_t deadline(Pos at) const {
     const unsigned head = p_[at.record];
-    return is_deadline(head) ? integer(p_ + at.record, head - kDeadline + 1) : kNoExpiry;
+    if (head < kDeadline) return kNoExpiry;
+    return head == kDeadline ? deadlines().earliest : integer(p_ + at.record, head - kDeadline);
   }
   [[gnu::always_inline]] void read_value(Pos at, ListpackItem* out) const {
     read_item(p_, value_at(at), out);
   }
-  // Reads the record at `at`, and returns next(at).
+  // Reads the field at `at`. Returns end(), or a position that only read() may take, for the next field.
   [[gnu::always_inline]] Pos read(Pos at, Record* out) const {
-    out->deadline = deadline(at);
-    at.record = after_deadline(at.record);
+    out->deadline = kNoExpiry;
+    if (p_[at.record] >= kDeadline) {
+      if (p_[at.record] == kAbsent) [[unlikely]]
+        at = after_absent(at);
+      out->deadline = deadline(at);
+      at.record = after_deadline(at.record);
+    }
     if (shares_names()) {
       at.name = read_item(names()->data(), at.name, &out->name);
     } else {
@@ -98,19 +109,22 @@ class PackedHashView {
     }
     return {read_item(p_, at.record, &out->value), at.name};
   }
+  // Whether the Deadlines agree with the records. Takes linear time.
+  [[nodiscard]] bool is_consistent() const;
 
  protected:
-  static constexpr unsigned kInteger = 232, kDeadline = 240, kText16 = 248, kText32 = 249;
+  static constexpr unsigned kText16 = 230, kText32 = 231, kInteger = 232, kDeadline = 240, kAbsent = 249;
 
   // From the highest bit:  | shared 0 | dated | count 30            | bytes 32 |
-  //                        | shared 1 | 0     | address of names 48 | bytes 14 |
+  //                        | shared 1 | dated | address of names 48 | bytes 14 |
   class Header {
    public:
     static constexpr unsigned kSharedSizeBits = 14;
 
     Header(size_t count, size_t bytes, bool dated) : word_((dated ? kDated : 0) | count << 32 | bytes) {}
-    Header(const SharedNames* names, size_t bytes)
-        : word_(kShared | reinterpret_cast<uintptr_t>(names) << kSharedSizeBits | bytes) {}
+    Header(const SharedNames* names, size_t bytes, bool dated)
+        : word_(kShared | (dated ? kDated : 0) | reinterpret_cast<uintptr_t>(names) << kSharedSizeBits |
+                bytes) {}
 
     [[nodiscard]] bool shared() const { return (word_ & kShared) != 0; }
     [[nodiscard]] bool dated() const { return (word_ & kDated) != 0; }
@@ -129,34 +143,50 @@ class PackedHashView {
     static constexpr uint64_t kShared = uint64_t{1} << 63, kDated = uint64_t{1} << 62;
     uint64_t word_;
   };
-  struct Deadlines {
-    int64_t filed_ms;
-    int64_t earliest;  // exact; kNoExpiry if no field has a deadline
+  struct [[gnu::packed]] Deadlines {
+    int64_t filed_ms = kNoExpiry;
+    int64_t earliest = kNoExpiry;  // exact; kNoExpiry if no field has a deadline
+    uint8_t common = 0;            // see common_count()
+    uint8_t absent = 0;            // shared names without a field
   };
 
   [[nodiscard]] Header& header() const { return *reinterpret_cast<Header*>(p_); }
   [[nodiscard]] Deadlines& deadlines() const { return *reinterpret_cast<Deadlines*>(p_ + sizeof(Header)); }
 
-  static bool is_deadline(unsigned head) { return (head & ~7U) == kDeadline; }
   [[nodiscard]] SharedNames* names() const { return header().names(); }
-  [[nodiscard]] uint32_t after_deadline(uint32_t record) const {
-    return is_deadline(p_[record]) ? record + 2 + (p_[record] & 7U) : record;
+  [[nodiscard]] size_t absent() const { return header().dated() ? deadlines().absent : 0; }
+  [[nodiscard]] uint32_t first_record() const {
+    return static_cast<uint32_t>(sizeof(Header) + (header().dated() ? sizeof(Deadlines) : 0));
+  }
+  // These three take the record of a field that is present.
+  [[nodiscard, gnu::always_inline]] uint32_t after_deadline(uint32_t record) const {
+    return p_[record] >= kDeadline ? record + 1 + (p_[record] - kDeadline) : record;
   }
   [[nodiscard, gnu::always_inline]] uint32_t value_at(Pos at) const {
-    return shares_names() ? at.record : skip(p_, after_deadline(at.record));
+    const uint32_t part = after_deadline(at.record);
+    return shares_names() ? part : skip(p_, part);
+  }
+  [[nodiscard, gnu::always_inline]] Pos after_record(Pos at) const {
+    return {skip(p_, value_at(at)), shares_names() ? skip(names()->data(), at.name) : 0};
+  }
+  // The first present field from `at` on, or end().
+  [[nodiscard, gnu::always_inline]] Pos after_absent(Pos at) const {
+    if (absent() == 0) return at;
+    while (at != end() && p_[at.record] == kAbsent) at = {at.record + 1, skip(names()->data(), at.name)};
+    return at;
   }
 
   // These read a part at offset `at` of a hash or of shared names, and return the offset after it.
   [[gnu::always_inline]] static uint32_t skip(const uint8_t* base, uint32_t at) {
     const unsigned head = base[at];
-    if (head < kInteger) [[likely]]
+    if (head < kText16) [[likely]]
       return at + 1 + head;
     ListpackItem unused;
     return read_item(base, at, &unused);
   }
   [[gnu::always_inline]] static uint32_t read_item(const uint8_t* base, uint32_t at, ListpackItem* out) {
     const unsigned head = base[at];
-    out->is_int = head >= kInteger && head < kDeadline;
+    out->is_int = head >= kInteger;
     if (out->is_int) {
       out->number = integer(base + at, head - kInteger + 1);
       return at + 2 + (head & 7U);
@@ -183,6 +213,7 @@ class PackedHashView {
   struct Part;
   // `stop` if the name is not in [from, stop).
   [[nodiscard]] Pos find_between(const Part& wanted, Pos from, Pos stop) const;
+  [[nodiscard]] Pos find_among_dated(const Part& wanted, Pos from, Pos stop) const;
   [[nodiscard]] bool is_field(Pos at) const;
 
   uint8_t* p_;
@@ -209,18 +240,20 @@ class PackedHash : public PackedHashView {
   void share_names(NameOrigin origin = NameOrigin::kWrite);
   // False if the hash shares its names already, or cannot share them whatever they are.
   [[nodiscard]] bool may_offer_names() const {
-    return !shares_names() && !header().dated() && size() <= SharedNames::kMaxCount &&
-           own_bytes() <= kMaxSharingBytes;
+    return !shares_names() && size() <= SharedNames::kMaxCount && own_bytes() <= kMaxSharingBytes;
   }
   // The encoded names that the hash shares, or would share with others like it. Empty if it cannot share
   // them.
   [[nodiscard]] std::string sharable_names() const;
 
-  // The texts must not point into this hash. Precondition of append(): the name is new.
+  // The texts must not point into this hash. Precondition of append(): the name is new. An absent field
+  // gets its old place back.
   void append(Slice name, Slice value, int64_t deadline);
   // These two return the new position of the field.
   Pos set_value(Pos at, Slice value);
   Pos set_deadline(Pos at, int64_t deadline);
+  // Changes the deadline of all fields that have one. Precondition: common_count() is not 0.
+  void set_common_deadline(int64_t deadline);
   void erase(Pos at);
   // Removes up to `max` fields whose deadline is before `time`, and returns their number. Each is passed to
   // removed(const Record&) first.
@@ -230,13 +263,22 @@ class PackedHash : public PackedHashView {
   void set_filed_ms(int64_t ms);
 
  private:
-  // The limit on bytes() of a hash with shared names.
+  // The limit on bytes() of a hash with shared names. Deadlines may be added beyond it.
   static constexpr size_t kMaxSharingBytes = size_t{1} << (Header::kSharedSizeBits - 1);
+  static_assert(sizeof(Deadlines) + SharedNames::kMaxCount * (1 + sizeof(int64_t)) < kMaxSharingBytes);
 
-  // Copies shared names back into the records. Returns the new position of the field at `at`.
+  // Copies shared names back into the records, and drops the absent fields. Returns the new position of the
+  // field at `at`.
   Pos unshare_names(Pos at = {0});
+  // Replaces each mark of the common deadline by the deadline. Returns the same.
+  Pos write_out_deadlines(Pos at);
   // Changes to the shared names that are the present ones followed by `name`. False if there are none.
   bool extend_shared_names(const Part& name);
+  // Makes room for the record of an absent field, at the returned position. Returns {0} if the shared names
+  // lack the name.
+  Pos restore_absent(const Part& name, size_t record_size);
+  // Counts `fields` more as absent, and drops the absent records after the last present field.
+  void note_absent(size_t fields);
   // Replaces `old_size` bytes at `at` by `new_size` bytes, which the caller writes to the returned address.
   uint8_t* resize(uint32_t at, size_t old_size, size_t new_size);
   // Adds the Deadlines if they are missing. Returns how far the records have moved.
@@ -256,20 +298,27 @@ template <class F>
 size_t PackedHash::erase_due(int64_t time, size_t max, F&& removed) {
   if (earliest() >= time) return 0;
   size_t n = 0;
-  uint32_t to = begin().record;
-  for (Pos at = begin(), after = at; at != end(); at = after) {
+  uint32_t to = first_record();
+  for (Pos at{to}, after = at; at != end(); at = after) {
+    if (p_[at.record] == kAbsent) {
+      after = {at.record + 1, skip(names()->data(), at.name)};
+      p_[to++] = kAbsent;
+      continue;
+    }
     Record record;
     after = read(at, &record);
     if (n < max && record.deadline != kNoExpiry && record.deadline < time) {
       removed(record);
       n++;
+      if (shares_names()) p_[to++] = kAbsent;
     } else {
       if (to != at.record) memmove(p_ + to, p_ + at.record, after.record - at.record);
       to += after.record - at.record;
     }
   }
-  header().recount(n, 0);
   resize(to, own_bytes() - to, 0);
+  shares_names() ? note_absent(n) : header().recount(n, 0);
+  if (deadlines().common > 0) deadlines().common -= static_cast<uint8_t>(n);
   find_earliest(begin());
   return n;
 }

@@ -125,7 +125,8 @@ class OrderedMembers {
   template <class Below>
   static unsigned lower(const Inner& node, std::optional<double> score, const Below& below) {
     unsigned first = 0, end = node.count;
-    if (score) {
+    // The scores decide nothing in a node where all are equal to it.
+    if (score && (node.scores[0] != *score || node.scores[end - 1] != *score)) {
       first = count_cheaply_below(end, [&](unsigned i) { return node.scores[i] < *score; });
       if (first == end || node.scores[first] != *score) return first;
       end = count_cheaply_below(end, [&](unsigned i) { return node.scores[i] <= *score; });
