@@ -375,7 +375,7 @@ TEST(a_first_write_opens_collections_that_the_scan_delivers_whole) {
   Bench b(Snapshots().open_from);
   b.run_many("HSET h", "f$ v", 0, 600);
   b.run_many("SADD e", "m$", 0, 200);
-  b.run_many("ZADD z", "$ m$", 0, 200);
+  b.run_many("ZADD z", "$ m$", 0, 300);
   b.run_many("RPUSH l", "v$", 0, 3000);
   for (int i = 1; i <= 500; i++) b.run("XADD x " + std::to_string(i) + "-1 f v");
   Direct w(b.ks());
@@ -474,7 +474,7 @@ TEST(pieces_as_commands) {
   b.run("HPEXPIRE h 100000 FIELDS 1 f7");
   b.run_many("RPUSH l", "v$", 0, 200);
   b.run("RPUSH l " + std::string(9000, 'p'));
-  b.run_many("ZADD z", "$.5 m$", 0, 200);
+  b.run_many("ZADD z", "$.5 m$", 0, 300);
   b.run("EXPIRE z 100000");
   for (int i = 1; i <= 300; i++) b.run("XADD x " + std::to_string(i) + "-1 f v" + std::to_string(i));
   b.run("XGROUP CREATE x g 5-1");

@@ -80,7 +80,7 @@ export async function buildTemplates(
     const dump = async (size: number): Promise<string> =>
       (await server.control.pipeline([...build(random, size), ['DUMP', KEY], ['DEL', KEY]])).at(-2) as string;
     // Hashes of the middle size share their field names.
-    const small = [await dump(1), await dump(random.int(6, 30)), await dump(random.int(100, 200))];
+    const small = [await dump(1), await dump(random.int(6, 30)), await dump(random.int(100, 280))];
     values.push({ letter, small, large: await dump(random.int(2000, 12_000)) });
   }
   await server.call('FUNCTION', 'LOAD', luaLibrary('lib0', 0));

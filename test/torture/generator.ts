@@ -15,7 +15,14 @@ import { isIncomparable } from '../interop/differential/versions.js';
 import { bloom } from './bloom-grammar.js';
 import { LARGE_NAMESPACE, NAMESPACES, type Templates } from './dataset.js';
 import { Deadlines, withMirror } from './determinism.js';
-import { cacheTraffic, hugeValues, jsonGrowth, largeCollections, otherWrites } from './grammar.js';
+import {
+  cacheTraffic,
+  hugeValues,
+  jsonGrowth,
+  largeCollections,
+  otherWrites,
+  packedCollections,
+} from './grammar.js';
 import type { Call, Namespace, Operation } from './operation.js';
 import { pathHashes } from './path-hash-grammar.js';
 import { recentAdditions } from './recent-grammar.js';
@@ -92,6 +99,7 @@ export class Generator {
             streamAdditions,
           ]),
       otherWrites(templates),
+      packedCollections,
       ...(profile.cache ? [cacheTraffic] : []),
     ];
     this.#general = new Grammar(this.#groups);

@@ -80,6 +80,39 @@ export const largeCollections: Group = {
   ],
 };
 
+const feed = numbered('feed', 2);
+const post = drawn((random) => `p${random.int(0, 400)}`.padEnd(random.chance(0.01) ? 8000 : 0, '.'));
+const postScore = oneOf(upTo(300), numbered('17600000', 99_999), numbered('-0.', 99));
+const record = numbered('record', 3);
+const NAMES = ['firstname', 'lastname', 'address', 'token', 'visits'];
+const name = oneOf(...NAMES);
+
+/**
+ * Sorted sets around the limits of their packed form, and hashes that share their names while their fields
+ * have equal or different TTLs, leave and return.
+ */
+export const packedCollections: Group = {
+  name: 'packed collections',
+  weight: 10,
+  entries: [
+    valid(2, 'ZADD', feed, repeat(100, 250, postScore, numbered('p', 400))),
+    valid(4, 'ZADD', feed, repeat(1, 20, postScore, post)),
+    valid(3, 'ZINCRBY', feed, postScore, post),
+    valid(2, 'ZREM', feed, repeat(1, 20, post)),
+    valid(2, 'ZREMRANGEBYRANK', feed, '0', oneOf('-129', '-257')),
+    valid(1, 'ZRANGEBYSCORE', feed, postScore, postScore, 'WITHSCORES'),
+    valid(
+      1,
+      oneOf(['COPY', feed, feed, 'REPLACE'], ['ZRANGESTORE', feed, feed, '0', upTo(300)], ['UNLINK', feed]),
+    ),
+    valid(4, 'HSETEX', record, 'EX', span, 'FIELDS', '5', ...NAMES.flatMap((field) => [field, value])),
+    valid(2, oneOf(['HEXPIRE', record, span], ['HGETEX', record, 'EX', span]), 'FIELDS', '5', ...NAMES),
+    valid(2, oneOf(['HEXPIRE', record, oneOf(span, '0')], ['HPERSIST', record]), 'FIELDS', '1', name),
+    valid(3, oneOf(['HDEL', record, name], ['HSET', record, oneOf(name, name, field), value])),
+    valid(1, oneOf(['COPY', record, record, 'REPLACE'], ['UNLINK', record])),
+  ],
+};
+
 const document = numbered('j', 2);
 const wideDocument = drawn((random) => {
   const items = Array.from({ length: random.int(100, 1000) }, (_, i) => [`m${i}`, [i, 'text']] as const);

@@ -1,4 +1,5 @@
 /** Compares the memory per key of common kinds of data with Valkey and Redis. */
+import { randomUUID } from 'node:crypto';
 import type { ModeSettings } from '../options.js';
 import { markdownTable, provenance, publish, significant, versions } from '../report/format.js';
 import { infoField } from '../servers/resp.js';
@@ -112,6 +113,27 @@ const SHAPES: readonly Shape[] = [
     ],
   },
   {
+    name: 'hash-ttl-unique',
+    title: 'That hash with TTLs, and names of 7 B that no other key has',
+    keys: 100_000,
+    commands: (i) => [
+      [
+        ...['HSETEX', key('user', i), 'EX', DAY, 'FIELDS', '5'],
+        ...times(5, (j) => [`f${(2_000_000 + i).toString(36)}${j}`, text(i, j, 4, 16)]),
+      ],
+    ],
+  },
+  {
+    name: 'hash-ttl-each',
+    title: 'That hash with shared names, and another TTL for each field',
+    keys: 100_000,
+    commands: (i) =>
+      Array.from({ length: 5 }, (_, j) => [
+        ...['HSETEX', key('user', i), 'EX', `${Number(DAY) + 1000 * j}`],
+        ...['FIELDS', '1', `field${j}`, text(i, j, 4, 16)],
+      ]),
+  },
+  {
     name: 'zset-200',
     title: 'Sorted set of 200 members of 8 to 23 B, in random order',
     keys: 2000,
@@ -120,6 +142,14 @@ const SHAPES: readonly Shape[] = [
         ...['ZADD', key('board', i)],
         ...times(200, (j) => [`${scatter(i, j, 1_000_000)}`, `${text(j, i, 5, 20)}${100 + j}`]),
       ],
+    ],
+  },
+  {
+    name: 'zset-uuids',
+    title: 'Sorted set of 129 to 256 UUIDs, with times in milliseconds',
+    keys: 2000,
+    commands: (i) => [
+      ['ZADD', key('feed', i), ...times(129 + scatter(i, 0, 128), (j) => [timestamp(i, j), randomUUID()])],
     ],
   },
 ];

@@ -30,6 +30,7 @@ const char* encoding_name(Encoding e) {
     case Encoding::kIntset:
       return "intset";
     case Encoding::kSkiplist:
+    case Encoding::kPackedSkiplist:
       return "skiplist";
     case Encoding::kEmbstr:
       return "embstr";

@@ -58,6 +58,8 @@ enum class Encoding : uint8_t {
   // A PackedHash (types/hash/hash.h), reported as listpack and as hashtable.
   kPackedListpack,
   kPackedTable,
+  // A PackedZset (types/zset/zset.h), reported as skiplist.
+  kPackedSkiplist,
 };
 
 const char* type_name(Type t);

@@ -58,6 +58,13 @@ function churn(fill: readonly string[], add: string, remove: string): Workload {
   return { fill, send: `${add} ; ${remove}`.replaceAll('$', OWN_KEY).split(' ') };
 }
 
+const zsetChurn = (size: number): Workload =>
+  churn(
+    ['ZADD', KEY, ...numbered(size - 1, (name, i) => [`${i}`, `m${name}`])],
+    'ZADD $ 64 new',
+    'ZREM $ new',
+  );
+
 function whole(fill: readonly string[], send: readonly string[]): Workload {
   return { fill, send, keys: 4, clients: 8, pipeline: 1 };
 }
@@ -190,12 +197,13 @@ export const THRESHOLDS: readonly Threshold[] = [
     title: 'ZADD and ZREM, members',
     sizes: [128, 129],
     changesEncoding: true,
-    workload: (size) =>
-      churn(
-        ['ZADD', KEY, ...numbered(size - 1, (name, i) => [`${i}`, `m${name}`])],
-        'ZADD $ 64 new',
-        'ZREM $ new',
-      ),
+    workload: zsetChurn,
+  },
+  {
+    name: 'packed-skiplist',
+    title: 'ZADD and ZREM, members',
+    sizes: [272, 273],
+    workload: zsetChurn,
   },
   {
     name: 'packed-list',

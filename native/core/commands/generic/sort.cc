@@ -236,7 +236,7 @@ void Sort::load_zset(CollectionView c) {
   // Valkey converts a listpack to a skiplist for sorting and leaves it so, which OBJECT ENCODING shows.
   if (c.encoding == Encoding::kListpack) {
     KeyWriter key = write_key(call_, 1, Lookup::kRaw);
-    zset_make_skiplist(&key.edit());
+    zset_make_skiplist(&key.edit(), call_.core.settings.encodings);
     key.unchanged();
     c = key.view();
   }

@@ -57,7 +57,7 @@ void random_members(const Call& call, CollectionView c, int64_t count, bool scor
     return;
   }
   std::vector<size_t> ranks = random_ranks(call.core.rng, n, size);
-  if (c.encoding == Encoding::kSkiplist) {
+  if (c.encoding != Encoding::kListpack) {
     for (const size_t rank : ranks) {
       const ZsetCursor at(c, rank);
       emit(at.member(tmp), at.score());

@@ -105,12 +105,14 @@ Collection copy_range(CollectionView c, RankInterval ranks, bool reverse, By by,
                       const EncodingLimits& limits) {
   const auto most_packed = static_cast<size_t>(limits.zset_max_listpack_entries);
   // As in Valkey, only a rank range starts as a skiplist. The difference shows: a listpack stores -0 as 0.
-  if (by == By::kRank && ranks.size() > most_packed && c.encoding == Encoding::kSkiplist) {
+  if (by == By::kRank && ranks.size() > most_packed && c.encoding != Encoding::kListpack) {
     ZsetBuilder copy(ranks.size());
     walk(c, ranks, false, [&](const Slice& member, const ZsetCursor& at) {
       copy.add(ScoredMember::make(at.score(), member));
     });
-    return copy.finish_sorted();
+    Collection result = copy.finish_sorted();
+    zset_settle(&result, limits);
+    return result;
   }
   Collection copy = zset_make(limits, by == By::kRank ? ranks.size() : 0, 0);
   walk(c, ranks, reverse, [&](const Slice& member, const ZsetCursor& at) {

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <string>
+#include <utility>
 
 #include "base/math/numbers.h"
 #include "base/memory/alloc.h"
@@ -22,6 +23,10 @@ namespace {
 using Pos = Listpack::Pos;
 
 bool is_big(CollectionView c) { return c.encoding == Encoding::kSkiplist; }
+bool is_packed(CollectionView c) { return c.encoding == Encoding::kPackedSkiplist; }
+bool is_listpack(CollectionView c) { return c.encoding == Encoding::kListpack; }
+PackedZset packed_set(const Collection& c) { return PackedZset(c.data); }
+PackedZsetView packed_set(CollectionView c) { return PackedZsetView(c.data); }
 BigZset& big(const Collection& c) { return *static_cast<BigZset*>(c.data); }
 const BigZset& big(CollectionView c) { return *static_cast<const BigZset*>(c.data); }
 Listpack pack(const Collection& c) { return Listpack(c.data); }
@@ -117,18 +122,61 @@ void rescore(BigZset& z, ScoredMember* m, double score) {
   z.walks.after_change(m);
 }
 
-void to_big(Collection* c, size_t members) {
-  Listpack lp = pack(*c);
-  const Collection to = zset_make_big(members);
+// Calls visit(member, score) for each member, in the stored order.
+template <class F>
+void visit_members(CollectionView c, const F& visit) {
+  if (zset_size(c) == 0) return;
   char tmp[kInt64Chars + 1];
-  for (Pos at = lp.first(); at != Listpack::kNone;) {
-    const Pos score_pos = lp.next(at);
-    const Slice member = lp.get(at).str(tmp);
-    big_insert(big(to), member, hash_bytes(member), score_at(lp, score_pos));
-    at = lp.next(score_pos);
+  for (ZsetCursor at(c, 0); at.valid(); at.next()) visit(at.member(tmp), at.score());
+}
+
+void to_big(Collection* c, size_t members) {
+  const Collection to = zset_make_big(members);
+  visit_members(*c,
+                [&](Slice member, double score) { big_insert(big(to), member, hash_bytes(member), score); });
+  zset_destroy(std::exchange(*c, to));
+}
+
+// The limit follows zset-max-listpack-entries down, so 0 turns off both compact encodings.
+bool may_pack(const EncodingLimits& limits, size_t members) {
+  constexpr size_t kDefault = EncodingLimits{}.zset_max_listpack_entries;
+  const size_t entries = std::min(static_cast<size_t>(limits.zset_max_listpack_entries), kDefault);
+  return members <= entries * PackedZset::kMaxMembers / kDefault;
+}
+
+// Converts to a PackedZset if that could hold `members` members, which include the present ones.
+bool try_to_pack(Collection* c, const EncodingLimits& limits, size_t members) {
+  if (!may_pack(limits, members)) return false;
+  size_t bytes = 0;
+  visit_members(*c, [&](Slice member, double score) { bytes += PackedZset::record_size(member, score); });
+  if (bytes > PackedZset::kMaxRecordBytes) return false;
+  PackedZset to = PackedZset::make(zset_size(*c), bytes);
+  visit_members(*c, [&](Slice member, double score) { to.insert(member, hash_bytes(member), score); });
+  zset_destroy(std::exchange(*c, {Encoding::kPackedSkiplist, to.data()}));
+  return true;
+}
+
+// Converts a listpack that is to have `members` members.
+[[gnu::noinline]] void leave_listpack(Collection* c, const EncodingLimits& limits, size_t members) {
+  if (!try_to_pack(c, limits, std::max(members, zset_size(*c)))) to_big(c, members);
+}
+
+bool try_to_listpack(Collection* c, const EncodingLimits& limits) {
+  const BigZset& z = big(*c);
+  if (z.order.size() > static_cast<size_t>(limits.zset_max_listpack_entries)) return false;
+  size_t sum = 0;
+  for (OrderedMembers::Place p = z.order.first(); p; p.next()) {
+    const size_t n = p.member()->bytes().size;
+    if (n > static_cast<size_t>(limits.zset_max_listpack_value)) return false;
+    sum += n;
   }
-  lp.destroy();
-  *c = to;
+  if (sum > Listpack::kMaxBytes) return false;
+  Listpack lp = Listpack::make();
+  for (OrderedMembers::Place p = z.order.first(); p; p.next()) {
+    pack_put(&lp, lp.end_pos(), p.member()->bytes(), p.score());
+  }
+  zset_destroy(std::exchange(*c, {Encoding::kListpack, lp.data()}));
+  return true;
 }
 
 bool allowed(unsigned flags, double now, double before) {
@@ -148,6 +196,26 @@ ZaddResult apply_zadd_flags(unsigned flags, double before, double* score) {
   return now == before ? ZaddResult::kSame : ZaddResult::kUpdated;
 }
 
+// zset_add() for a PackedZset. Returns nullopt, and changes nothing, if the member is new and does not fit.
+[[gnu::noinline]] std::optional<ZaddResult> add_packed(Collection* c, const EncodingLimits& limits,
+                                                       Slice member, unsigned flags, double* score,
+                                                       uint64_t hash) {
+  PackedZset set = packed_set(*c);
+  ZaddResult result = ZaddResult::kAdded;
+  if (const std::optional<unsigned> rank = set.find(member, hash)) {
+    result = apply_zadd_flags(flags, set.score(*rank), score);
+    if (result == ZaddResult::kUpdated) set.rescore(*rank, member, *score);
+  } else if (flags & kZaddXx) {
+    return ZaddResult::kSkipped;
+  } else if (may_pack(limits, set.size() + 1) && set.fits(member, *score)) {
+    set.insert(member, hash, *score);
+  } else {
+    return std::nullopt;
+  }
+  c->data = set.data();
+  return result;
+}
+
 }  // namespace
 
 // ------------------------------------------------------------------ creation and conversion
@@ -163,43 +231,31 @@ Collection zset_make(const EncodingLimits& limits, size_t members, size_t longes
       longest <= static_cast<size_t>(limits.zset_max_listpack_value)) {
     return {Encoding::kListpack, Listpack::make().data()};
   }
+  if (members > 0 && may_pack(limits, members) && longest < PackedZset::kMaxRecordBytes) {
+    return {Encoding::kPackedSkiplist, PackedZset::make(members, 0).data()};
+  }
   return zset_make_big(members);
 }
 
 void zset_expect(Collection* c, const EncodingLimits& limits, size_t members, size_t longest) {
-  if (!is_big(*c) && (members > static_cast<size_t>(limits.zset_max_listpack_entries) ||
-                      longest > static_cast<size_t>(limits.zset_max_listpack_value))) {
-    to_big(c, members);
+  if (is_listpack(*c) && (members > static_cast<size_t>(limits.zset_max_listpack_entries) ||
+                          longest > static_cast<size_t>(limits.zset_max_listpack_value))) {
+    leave_listpack(c, limits, members);
   }
 }
 
-void zset_make_skiplist(Collection* c) {
-  if (!is_big(*c)) to_big(c, zset_size(*c));
+void zset_make_skiplist(Collection* c, const EncodingLimits& limits) {
+  if (is_listpack(*c)) leave_listpack(c, limits, zset_size(*c));
 }
 
 void zset_settle(Collection* c, const EncodingLimits& limits) {
-  if (!is_big(*c)) return;
-  BigZset& z = big(*c);
-  if (z.order.size() > static_cast<size_t>(limits.zset_max_listpack_entries)) return;
-  size_t sum = 0;
-  for (OrderedMembers::Place p = z.order.first(); p; p.next()) {
-    const size_t n = p.member()->bytes().size;
-    if (n > static_cast<size_t>(limits.zset_max_listpack_value)) return;
-    sum += n;
-  }
-  if (sum > Listpack::kMaxBytes) return;
-  Listpack lp = Listpack::make();
-  for (OrderedMembers::Place p = z.order.first(); p; p.next()) {
-    pack_put(&lp, lp.end_pos(), p.member()->bytes(), p.score());
-  }
-  zset_destroy(*c);
-  *c = {Encoding::kListpack, lp.data()};
+  if (is_big(*c) && !try_to_listpack(c, limits)) try_to_pack(c, limits, zset_size(*c));
 }
 
 Collection zset_of(Listpack lp, const EncodingLimits& limits) {
   Collection c{Encoding::kListpack, lp.data()};
   const size_t members = lp.size() / 2;
-  if (members > static_cast<size_t>(limits.zset_max_listpack_entries)) to_big(&c, members);
+  if (members > static_cast<size_t>(limits.zset_max_listpack_entries)) leave_listpack(&c, limits, members);
   return c;
 }
 
@@ -212,17 +268,17 @@ bool zset_has_scores(const ListpackView& lp) {
 }
 
 void zset_destroy(const Collection& c) {
-  if (!is_big(c)) {
-    pack(c).destroy();
-    return;
-  }
+  if (is_listpack(c)) return pack(c).destroy();
+  if (is_packed(c)) return packed_set(c).destroy();
   BigZset& z = big(c);
   z.dict.clear([](ScoredMember* m) { mem_free(m); });
   z.~BigZset();
   mem_free(&z);
 }
 
-size_t zset_size(CollectionView c) { return is_big(c) ? big(c).order.size() : pack(c).size() / 2; }
+size_t zset_size(CollectionView c) {
+  return is_big(c) ? big(c).order.size() : is_packed(c) ? packed_set(c).size() : pack(c).size() / 2;
+}
 
 // ------------------------------------------------------------------ one member
 
@@ -233,6 +289,7 @@ bool zset_score(CollectionView c, Slice member, double* score, uint64_t hash) {
     *score = m->score;
     return true;
   }
+  if (is_packed(c)) return zset_rank(c, member, score, hash).has_value();
   const ListpackView lp = pack(c);
   const Pos at = lp.find(lp.first(), member, 1);
   if (at == Listpack::kNone) return false;
@@ -242,7 +299,7 @@ bool zset_score(CollectionView c, Slice member, double* score, uint64_t hash) {
 
 ZaddResult zset_add(Collection* c, const EncodingLimits& limits, Slice member, unsigned flags, double* score,
                     uint64_t hash) {
-  if (!is_big(*c)) {
+  if (is_listpack(*c)) {
     Listpack lp = pack(*c);
     const Pos at = lp.find(lp.first(), member, 1);
     if (at != Listpack::kNone) {
@@ -260,10 +317,14 @@ ZaddResult zset_add(Collection* c, const EncodingLimits& limits, Slice member, u
       pack_insert(c, member, *score);
       return ZaddResult::kAdded;
     }
-    to_big(c, lp.size() / 2 + 1);
+    leave_listpack(c, limits, lp.size() / 2 + 1);
+  }
+  hash = hash_bytes(member, hash);
+  if (is_packed(*c)) {
+    if (const auto result = add_packed(c, limits, member, flags, score, hash)) return *result;
+    to_big(c, zset_size(*c) + 1);
   }
   BigZset& z = big(*c);
-  hash = hash_bytes(member, hash);
   if (flags & kZaddXx) {
     ScoredMember* m = z.dict.find(member, hash);
     if (m == nullptr) return ZaddResult::kSkipped;
@@ -287,7 +348,12 @@ ZaddResult zset_add(Collection* c, const EncodingLimits& limits, Slice member, u
 }
 
 bool zset_remove(Collection* c, Slice member, uint64_t hash) {
-  if (!is_big(*c)) {
+  if (is_packed(*c)) {
+    const std::optional<unsigned> rank = packed_set(*c).find(member, hash_bytes(member, hash));
+    if (rank) zset_erase(c, {*rank, *rank + 1});
+    return rank.has_value();
+  }
+  if (is_listpack(*c)) {
     Listpack lp = pack(*c);
     const Pos at = lp.find(lp.first(), member, 1);
     if (at == Listpack::kNone) return false;
@@ -310,6 +376,11 @@ std::optional<size_t> zset_rank(CollectionView c, Slice member, double* score, u
     if (m == nullptr) return std::nullopt;
     *score = m->score;
     return big(c).order.rank_of(m);
+  }
+  if (is_packed(c)) {
+    const std::optional<unsigned> rank = packed_set(c).find(member, hash_bytes(member, hash));
+    if (rank) *score = packed_set(c).score(*rank);
+    return rank;
   }
   const ListpackView lp = pack(c);
   const ListpackNeedle needle(member);
@@ -338,6 +409,11 @@ RankInterval zset_interval(CollectionView c, const ScoreRange& range) {
                     return range.not_above(score);
                   })};
   }
+  if (is_packed(c)) {
+    const PackedZsetView set = packed_set(c);
+    return {first_not_below(0, set.size(), [&](unsigned i) { return range.below(set.score(i)); }),
+            first_not_below(0, set.size(), [&](unsigned i) { return range.not_above(set.score(i)); })};
+  }
   const ListpackView lp = pack(c);
   const PackedPlace first =
       seek_member(lp, {}, [&](Pos /*at*/, Pos score) { return range.below(score_at(lp, score)); });
@@ -354,6 +430,11 @@ RankInterval zset_interval(CollectionView c, const LexRange& range) {
         order.count_below(
             [&](double /*score*/, const ScoredMember* m) { return range.not_above(m->bytes()); })};
   }
+  if (is_packed(c)) {
+    const PackedZsetView set = packed_set(c);
+    return {first_not_below(0, set.size(), [&](unsigned i) { return range.below(set.member(i)); }),
+            first_not_below(0, set.size(), [&](unsigned i) { return range.not_above(set.member(i)); })};
+  }
   const ListpackView lp = pack(c);
   char tmp[kInt64Chars + 1];
   const PackedPlace first =
@@ -365,7 +446,13 @@ RankInterval zset_interval(CollectionView c, const LexRange& range) {
 
 void zset_erase(Collection* c, RankInterval ranks) {
   if (ranks.size() == 0) return;
-  if (!is_big(*c)) {
+  if (is_packed(*c)) {
+    PackedZset set = packed_set(*c);
+    set.erase(static_cast<unsigned>(ranks.first), static_cast<unsigned>(ranks.end));
+    c->data = set.data();
+    return;
+  }
+  if (is_listpack(*c)) {
     Listpack lp = pack(*c);
     lp.erase(lp.at(static_cast<int64_t>(2 * ranks.first)), 2 * ranks.size());
     c->data = lp.data();
@@ -398,33 +485,42 @@ void zset_erase(Collection* c, RankInterval ranks) {
   if (most) z.dict.resume_rehash();
 }
 
-ZsetCursor::ZsetCursor(CollectionView c, size_t rank) : big_(is_big(c)), listpack_(c.data) {
+ZsetCursor::ZsetCursor(CollectionView c, size_t rank)
+    : big_(is_big(c)), packed_(is_packed(c)), data_(c.data) {
   if (big_) {
     place_ = big(c).order.at(rank);
+  } else if (packed_) {
+    if (rank < packed_set().size()) at_ = static_cast<Pos>(rank + 1);
   } else {
-    at_ = listpack_.at(static_cast<int64_t>(2 * rank));
+    at_ = listpack().at(static_cast<int64_t>(2 * rank));
   }
 }
 
 double ZsetCursor::score() const {
-  return big_ ? place_.score() : score_at(listpack_, listpack_.skip(at_, 1));
+  if (big_) return place_.score();
+  return packed_ ? packed_set().score(at_ - 1) : score_at(listpack(), listpack().skip(at_, 1));
 }
 
 void ZsetCursor::next() {
   if (big_) {
     place_.next();
+  } else if (packed_) {
+    at_ = at_ < packed_set().size() ? at_ + 1 : Listpack::kNone;
   } else {
-    at_ = listpack_.next(listpack_.skip(at_, 1));
+    at_ = listpack().next(listpack().skip(at_, 1));
   }
 }
 
 void ZsetCursor::prev() {
+  static_assert(Listpack::kNone == 0);
   if (big_) {
     place_.prev();
-    return;
+  } else if (packed_) {
+    at_--;
+  } else {
+    const Pos score = listpack().prev(at_);
+    at_ = score == Listpack::kNone ? Listpack::kNone : listpack().prev(score);
   }
-  const Pos score = listpack_.prev(at_);
-  at_ = score == Listpack::kNone ? Listpack::kNone : listpack_.prev(score);
 }
 
 // ------------------------------------------------------------------ CollectionOps
@@ -432,7 +528,8 @@ void ZsetCursor::prev() {
 namespace {
 
 Collection duplicate(CollectionView c) {
-  if (!is_big(c)) return {c.encoding, Listpack::copy_of(pack(c).image()).data()};
+  if (is_listpack(c)) return {c.encoding, Listpack::copy_of(pack(c).image()).data()};
+  if (is_packed(c)) return {c.encoding, PackedZset::copy_of(packed_set(c)).data()};
   ZsetBuilder copy(big(c).order.size());
   YieldPoints points;
   for (OrderedMembers::Place p = big(c).order.first(); p; p.next()) {
@@ -445,7 +542,8 @@ Collection duplicate(CollectionView c) {
 size_t free_effort(CollectionView c) { return is_big(c) ? big(c).order.size() : 1; }
 
 size_t bytes(CollectionView c, size_t samples) {
-  if (!is_big(c)) return pack(c).footprint();
+  if (is_listpack(c)) return pack(c).footprint();
+  if (is_packed(c)) return mem_usable(c.data);
   const BigZset& z = big(c);
   size_t sum = mem_usable(c.data) + z.dict.mem_bytes() + z.order.bytes();
   size_t measured = 0, seen = 0;
@@ -464,9 +562,11 @@ size_t big_charge(const BigZset& z, size_t text_bytes) {
   return sizeof z + z.dict.size() * kMemberCharge + text_bytes;
 }
 size_t charge(CollectionView c) {
-  return is_big(c) ? big_charge(big(c), big(c).dict.weight()) : pack(c).bytes();
+  if (is_listpack(c)) return pack(c).bytes();
+  return is_big(c) ? big_charge(big(c), big(c).dict.weight()) : packed_set(c).needed_bytes();
 }
 size_t recount(CollectionView c) {
+  DCHECK(!is_packed(c) || packed_set(c).is_consistent());
   return is_big(c) ? big_charge(big(c), big(c).dict.recount_weight()) : charge(c);
 }
 

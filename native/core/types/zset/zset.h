@@ -2,8 +2,13 @@
 //
 // Listpack: member, score, member, score ... in order, byte for byte as in Valkey. An integral score is
 // stored as an integer (so -0 becomes 0), any other as format_double() text.
+// Packed skiplist: a PackedZset (types/zset/packed_zset.h), for a set that is somewhat beyond the limits of a
+// listpack. Clients and files see a skiplist.
 // Skiplist (the name that clients see): a Dict from bytes to member and a counted B+-tree
 // (types/zset/ordered.h) over the same members. Each member is one allocation, owned by the dict.
+//
+// A key's set is only ever converted to an encoding further down this list, so one whose size goes back and
+// forth across a limit is converted once.
 //
 // Score and lexicographic ranges are converted to rank intervals, which are then walked or removed.
 #pragma once
@@ -14,12 +19,14 @@
 
 #include "base/hashing/hash.h"
 #include "base/math/rng.h"
+#include "base/prefetch.h"
 #include "base/strings/slice.h"
 #include "dict/dict.h"
 #include "types/collection_walk.h"
 #include "types/listpack.h"
 #include "types/type.h"
 #include "types/zset/ordered.h"
+#include "types/zset/packed_zset.h"
 
 namespace kvasir {
 
@@ -27,6 +34,7 @@ struct ScoredMemberTraits {
   using Elem = ScoredMember*;
   static Slice key(Elem e) { return e->bytes(); }
   static uint64_t hash(Slice s) { return hash_bytes(s); }
+  static void prefetch(const ScoredMember* m) { prefetch_small(m); }
   static size_t weight(const ScoredMember* m) { return m->bytes().size; }
 };
 
@@ -85,7 +93,10 @@ class ZsetCursor {
   [[nodiscard]] bool valid() const { return big_ ? static_cast<bool>(place_) : at_ != Listpack::kNone; }
   [[nodiscard]] double score() const;
   // A listpack integer is formatted into tmp (at least kInt64Chars + 1 bytes).
-  Slice member(char* tmp) const { return big_ ? place_.member()->bytes() : listpack_.get(at_).str(tmp); }
+  Slice member(char* tmp) const {
+    if (big_) return place_.member()->bytes();
+    return packed_ ? packed_set().member(at_ - 1) : listpack().get(at_).str(tmp);
+  }
   void next();
   void prev();
   // Prefetches the member `distance` places ahead or back, for long walks.
@@ -94,9 +105,12 @@ class ZsetCursor {
   }
 
  private:
-  bool big_;
-  ListpackView listpack_;
-  Listpack::Pos at_ = Listpack::kNone;  // of the member
+  [[nodiscard]] ListpackView listpack() const { return ListpackView(data_); }
+  [[nodiscard]] PackedZsetView packed_set() const { return PackedZsetView(data_); }
+
+  bool big_, packed_;
+  const void* data_;
+  Listpack::Pos at_ = Listpack::kNone;  // of the member; in a PackedZset its rank plus 1
   OrderedMembers::Place place_;
 };
 
@@ -113,20 +127,19 @@ enum class ZaddResult : uint8_t {
 Collection zset_make(const EncodingLimits& limits, size_t members, size_t longest);
 // An empty skiplist with room for `members` members. Call zset_settle() once it is filled.
 Collection zset_make_big(size_t members);
-// Converts to a skiplist if `members` members, or one of `longest` bytes, would exceed the listpack limits.
+// Converts to a larger encoding if `members` members, or one of `longest` bytes, would exceed its limits.
 void zset_expect(Collection* c, const EncodingLimits& limits, size_t members, size_t longest);
-// Converts to a skiplist unconditionally.
-void zset_make_skiplist(Collection* c);
-// Converts to a listpack if it is within the limits.
+// Converts a listpack to an encoding that OBJECT ENCODING reports as skiplist.
+void zset_make_skiplist(Collection* c, const EncodingLimits& limits);
+// Converts a skiplist that no key holds yet to the smallest encoding whose limits it is within.
 void zset_settle(Collection* c, const EncodingLimits& limits);
-// Takes ownership of a listpack of members and scores. Converts it to a skiplist only if it has too many
-// members.
+// Takes ownership of a listpack of members and scores. Converts it only if it has too many members.
 Collection zset_of(Listpack lp, const EncodingLimits& limits);
 // Whether every member is followed by a score that is not NaN.
 [[nodiscard]] bool zset_has_scores(const ListpackView& lp);
 void zset_destroy(const Collection& c);
 
-// Null unless it is a skiplist.
+// Null unless it is a BigZset.
 inline const Dict<ScoredMemberTraits>* zset_dict(CollectionView c) {
   return c.encoding == Encoding::kSkiplist ? &static_cast<const BigZset*>(c.data)->dict : nullptr;
 }
@@ -145,10 +158,10 @@ RankInterval zset_interval(CollectionView c, const LexRange& range);
 // (base/threads/time_slice.h).
 void zset_erase(Collection* c, RankInterval ranks);
 
-// Skiplist encoding only. Runs one step of a scan and calls emit(Slice member, double score) for each
-// member.
+// Not for a listpack. Runs one step of a scan and calls emit(Slice member, double score) for each member.
 template <class F>
 uint64_t zset_scan(CollectionView c, uint64_t cursor, F&& emit) {
+  if (c.encoding == Encoding::kPackedSkiplist) return PackedZsetView(c.data).scan(cursor, emit);
   return static_cast<const BigZset*>(c.data)->dict.scan(
       cursor, [&](const ScoredMember* m) { emit(m->bytes(), m->score); });
 }
