@@ -307,7 +307,8 @@ size_t hash_take_due(Collection* c, int64_t time, HashField** out, size_t max) {
       *out++ = HashField::make(record.name.str(digits), {}, kNoExpiry);
     });
     DCHECK(small.is_consistent());
-    c->data = small.data();
+    // A write keeps some room for the next one, but an expiry gives it all back.
+    c->data = n > 0 ? mem_realloc(small.data(), small.own_bytes()) : small.data();
     return n;
   }
   BigHash& h = big(*c);
