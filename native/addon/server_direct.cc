@@ -40,17 +40,6 @@ const char* refusal_of(const DirectClients::Outcome& outcome) {
   return nullptr;
 }
 
-class RequestEnd {
- public:
-  explicit RequestEnd(DirectClients* clients) : clients_(*clients) {}
-  ~RequestEnd() { clients_.end_request(); }
-  RequestEnd(const RequestEnd&) = delete;
-  RequestEnd& operator=(const RequestEnd&) = delete;
-
- private:
-  DirectClients& clients_;
-};
-
 }  // namespace
 
 // An error is thrown only after the request has ended. The work at its end may call JavaScript, which a
@@ -208,9 +197,8 @@ ServerObject::Answer ServerObject::run_synchronously(Caller& caller, std::span<c
   const AccountScope account(*account_);
   if (kept_.reports_turns) [[unlikely]]
     emit(TurnEvent{});
-  DirectClients& clients = direct();
-  const DirectClients::Outcome outcome = clients.run_request(request);
-  const RequestEnd end(&clients);
+  const DirectClients::Turn turn = direct().run(request);
+  const DirectClients::Outcome& outcome = turn.outcome();
   caller.bytes.consume(caller.bytes.size());
   if (const char* const reason = refusal_of(outcome)) return caller.refuse(env, reason);
   return caller.convert(env, *outcome.reply);

@@ -245,7 +245,7 @@ bool ConnectionTable::refuses_account(int fd) {
   if (unread_bytes(fd) > 0 && !std::exchange(logged_other_account_, true)) {
     engine_->core.log(LogLevel::kWarning,
                       "Refused the requests of another account, or of a client that had already closed its "
-                      "connection. To admit those, give the server the option password or bind.");
+                      "connection. To admit those, give the server the option password.");
   }
   return true;
 }

@@ -23,9 +23,8 @@ namespace kvasir {
 enum class ListenerKind : uint8_t { kTcp, kTls, kUnix, kFailover, kFailoverTls };
 
 constexpr const char* kOtherAccountError =
-    "DENIED Without a password, this embedded server serves only the account that runs it. Give it the "
-    "option "
-    "password or bind.";
+    "DENIED Without a password, this embedded server serves only the account that runs it. "
+    "Give it the option password.";
 
 class ConnectionTable {
  public:

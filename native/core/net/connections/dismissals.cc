@@ -84,36 +84,36 @@ void Dismissals::run() {
   if (is_due) next_poll_us_ = now_us + kPollUs;
   deliveries_.remove_if([&](Delivery& delivery) {
     if (!std::exchange(delivery.is_new, false) && !is_due) return false;
-    return !deliver(delivery) || now_us >= delivery.deadline_us;
+    return deliver(delivery) == Progress::kDone || now_us >= delivery.deadline_us;
   });
 }
 
-// Returns false if the socket can be closed.
-bool Dismissals::deliver(Delivery& delivery) {
+Dismissals::Progress Dismissals::deliver(Delivery& delivery) {
   Socket& socket = delivery.socket;
   // A client may read its replies only once it has sent all its requests.
   if (delivery.is_tcp) socket.discard_input();
   for (size_t sent = 0; delivery.left > 0;) {
-    if (sent >= kBytesPerPoll) return true;
+    if (sent >= kBytesPerPoll) return Progress::kPending;
     iovec iov[kReplyIovecs];
     const int count = truncate_iovecs(iov, delivery.out.peek(iov, kReplyIovecs), delivery.left);
     const ssize_t n = socket.send(iov, count);
-    if (n < 0) return is_send_temporary();
+    if (n < 0) return is_send_temporary() ? Progress::kPending : Progress::kDone;
     const auto bytes = static_cast<size_t>(n);
     core_.counters.net_output += bytes;
     delivery.out.consume(bytes);
     delivery.left -= bytes;
     sent += bytes;
   }
-  if (socket.unsent() && socket.send(nullptr, 0) < 0) return is_send_temporary();
-  if (!delivery.is_tcp) return false;
+  if (socket.unsent() && socket.send(nullptr, 0) < 0)
+    return is_send_temporary() ? Progress::kPending : Progress::kDone;
+  if (!delivery.is_tcp) return Progress::kDone;
   // Sends the close_notify of TLS.
   socket.wrap(nullptr);
   const int fd = socket.fd();
   // A closed socket answers the client's next request with a reset, and drops the replies that it still has.
   const bool is_awaited = unacknowledged_bytes(fd) > 0 && !is_path_broken(fd);
   // The FIN must precede such a reset. The call fails once the peer has reset the connection.
-  return shutdown(fd, SHUT_WR) == 0 && is_awaited;
+  return shutdown(fd, SHUT_WR) == 0 && is_awaited ? Progress::kPending : Progress::kDone;
 }
 
 }  // namespace kvasir

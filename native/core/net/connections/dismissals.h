@@ -55,10 +55,12 @@ class Dismissals {
     bool is_tcp = true;
     bool is_new = true;
   };
+  // With kDone the socket can be closed: the peer has its replies, or can no longer get them.
+  enum class Progress : uint8_t { kPending, kDone };
 
   bool is_settled(Connection& c);
   void close(Connection& c, uint64_t deadline_us);
-  bool deliver(Delivery& delivery);
+  Progress deliver(Delivery& delivery);
 
   Core& core_;
   HeldReplies& held_;

@@ -28,7 +28,25 @@ class DirectClients {
     };
     Kind kind;
     Delay delay = Delay::kNone;
-    const Output* reply = nullptr;  // with kReplied, until end_request()
+    const Output* reply = nullptr;  // with kReplied, until the Turn ends
+  };
+
+  // The turn of one synchronous request. Its destructor ends the turn, and discards the reply.
+  class [[nodiscard]] Turn {
+   public:
+    ~Turn() { clients_.end_request(); }
+    Turn(const Turn&) = delete;
+    Turn& operator=(const Turn&) = delete;
+
+    [[nodiscard]] const Outcome& outcome() const { return outcome_; }
+
+   private:
+    friend DirectClients;
+    Turn(DirectClients* clients, const Request& request)
+        : clients_(*clients), outcome_(clients->run_request(request)) {}
+
+    DirectClients& clients_;
+    const Outcome outcome_;
   };
 
   explicit DirectClients(Reactor* reactor) : reactor_(*reactor), engine_(*reactor->engine_) {}
@@ -46,11 +64,11 @@ class DirectClients {
   void close();
 
   // Runs a request of the synchronous client and commits it. No turn may be running.
-  Outcome run_request(const Request& request);
-  // Must follow run_request(), once the reply has been read.
-  void end_request();
+  Turn run(const Request& request) { return {this, request}; }
 
  private:
+  Outcome run_request(const Request& request);
+  void end_request();
   [[nodiscard]] Connection* piped() const { return piped_ ? piped_->get() : nullptr; }
   Connection& synchronous();
   Outcome execute(Connection& c, const Request& request);
