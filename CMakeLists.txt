@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 4.4)
 project(kvasir CXX)
 
-# The arm64 addon is built by Debian's cross compiler, which is older.
+# conda-forge's cross compiler for arm64 is older. The container image has GCC 14, and builds with node-gyp.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
   message(FATAL_ERROR "Kvasir needs GCC 16 or later; ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}.")
 endif()
@@ -96,7 +96,7 @@ endif()
 add_library(kvasir_core STATIC ${CORE_SOURCES})
 set_target_properties(kvasir_core PROPERTIES UNITY_BUILD ${KVASIR_UNITY} UNITY_BUILD_MODE GROUP)
 target_include_directories(kvasir_core PUBLIC native/core)
-target_link_libraries(kvasir_core PUBLIC Threads::Threads)
+target_link_libraries(kvasir_core PUBLIC Threads::Threads ${CMAKE_DL_LIBS})
 if(KVASIR_DEV)
   precompile(kvasir_lower dict/dict.h types/listpack.h types/type.h)
   precompile(kvasir_core state/core.h)
@@ -129,6 +129,12 @@ if(KVASIR_ADDON)
   target_link_libraries(kvasir PRIVATE kvasir_core ${CMAKE_JS_LIB})
   # nodelete: Node unloads an addon when the worker that loaded it ends, but the background thread lives on.
   target_link_options(kvasir PRIVATE -Wl,--gc-sections -Wl,-z,nodelete)
+  # The addon has its own C++ runtime, because the one that Node loads may be older than the compiler's. Sanitizers must
+  # intercept the runtime's functions, so they need the shared one.
+  if(NOT KVASIR_SANITIZE)
+    target_link_options(kvasir PRIVATE -static-libstdc++ -static-libgcc
+      -Wl,--version-script=${CMAKE_SOURCE_DIR}/cmake/addon-exports.map)
+  endif()
   if(KVASIR_DEV)
     precompile(kvasir engine/engine.h napi.h)
   endif()

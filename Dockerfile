@@ -2,7 +2,7 @@
 ARG NODE_IMAGE=node:26-trixie-slim
 
 FROM ${NODE_IMAGE} AS build
-# node-gyp builds the addon, because Debian's CMake is too old. Debian's compiler matches the image's C++ library.
+# node-gyp builds the addon, because Debian's CMake is too old.
 RUN apt-get update \
   && apt-get install -y --no-install-recommends g++ make python3 \
   && rm -rf /var/lib/apt/lists/*

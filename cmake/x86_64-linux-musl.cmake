@@ -4,7 +4,6 @@ set(CMAKE_SYSTEM_PROCESSOR x86_64)
 set(CMAKE_CXX_COMPILER zig c++ -target x86_64-linux-musl)
 # Without -O, zig would build a debug libc++ for CMake's compiler checks. -g0 overrides its default of debug information.
 set(CMAKE_CXX_FLAGS_INIT "-O1 -g0 -fPIC")
-set(CMAKE_SHARED_LINKER_FLAGS_INIT "-Wl,--version-script=${CMAKE_CURRENT_LIST_DIR}/addon-exports.map")
 # evex512 enables no instruction by itself; it allows 512-bit vectors in functions that target AVX-512.
 set(KVASIR_X64_BASELINE -mcpu=x86_64_v2+evex512 CACHE STRING "")
 # CMake's LTO support needs llvm-ar.

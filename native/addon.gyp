@@ -11,7 +11,10 @@
       "cflags_cc!": ["-fno-exceptions", "-fno-rtti", "-std=gnu++20"],
       "cflags": ["-O3", "-fno-strict-aliasing", "-ffp-contract=off", "-fvisibility=hidden", "-flto=auto"],
       "cflags_cc": ["-std=c++23", "-fvisibility-inlines-hidden"],
-      "ldflags": ["-flto=auto", "-Wl,--gc-sections", "-Wl,-z,nodelete"],
+      "ldflags": [
+        "-flto=auto", "-Wl,--gc-sections", "-Wl,-z,nodelete",
+        "-static-libstdc++", "-static-libgcc", "-Wl,--version-script=../cmake/addon-exports.map"
+      ],
       "conditions": [
         ["target_arch=='x64'", {"cflags": ["-march=x86-64-v2"]}]
       ]

@@ -215,6 +215,18 @@ export function run(command, { cwd = root, env = process.env, onOutput = () => {
   });
 }
 
+/** Some distributions package it apart from the compiler. The linker would report that only after minutes of compiling. */
+function requireStaticLibstdcxx() {
+  const [compiler, ...options] = (process.env.CXX || 'c++').split(' ');
+  const { stdout } = spawnSync(compiler, [...options, '-print-file-name=libstdc++.a'], { encoding: 'utf8' });
+  // The compiler prints the bare name of a file that it cannot find.
+  if (stdout?.trim() === 'libstdc++.a') {
+    throw new Error(
+      `${compiler} has no static C++ library (libstdc++.a). On Fedora and RHEL, install libstdc++-static.`,
+    );
+  }
+}
+
 /**
  * Compiles the addon into build/Release.
  * @param {string} dir the package's root
@@ -227,6 +239,7 @@ export async function compile(dir = root, onProgress = () => {}, plan = compileP
       'Compiling Kvasir takes a C++23 compiler (GCC 16) and CMake 4.4, or node-gyp and Python.',
     );
   }
+  requireStaticLibstdcxx();
   if (isForeignBuild(dir, plan.tool)) rmSync(join(dir, 'build'), { recursive: true });
   onProgress(plan.tool);
   const gypFile = join(dir, 'binding.gyp');
@@ -303,6 +316,7 @@ export const NATIVE_INPUTS = [
   'native/sources.txt',
   'native/units.txt',
   'CMakeLists.txt',
+  'cmake/addon-exports.map',
 ];
 
 /** Whether a product exists and none of its inputs (relative to `dir`) is newer. */

@@ -266,9 +266,11 @@ function checkOtherSystems({ kvasir, env }) {
 
 async function checkNodeGyp(work, tarball, essentials) {
   const programs = readdirSync('/usr/bin').map((name) => [name, join('/usr/bin', name)]);
+  // The compiler in /usr/bin may be too old.
+  const compilers = ['cc', 'c++', 'gcc', 'g++'].map((name) => [name, findProgram(name)]);
   const PATH = pathOf(
     join(work, 'gyp-path'),
-    new Map([...programs.filter(([name]) => name !== 'cmake'), ...essentials]),
+    new Map([...programs.filter(([name]) => name !== 'cmake'), ...compilers, ...essentials]),
   );
   const project = install(join(work, 'damaged'), [tarball], { PATH });
   const prebuilt = join(project.kvasir, PREBUILD);

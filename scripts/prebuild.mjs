@@ -6,43 +6,36 @@
  * --available leaves out, and names, the targets that this machine's toolchains cannot build. Without it they
  * are errors. If that leaves none for this machine, the package gets the machine's own build.
  *
- * The glibc ones run wherever Node 26 runs: glibc 2.28 and the libstdc++ of GCC 8 (Debian 10, RHEL 8).
- * libstdc++ is not linked statically, because that would require a newer glibc. x64 is built on an x64
- * machine; arm64 natively or with a cross-compiler. The musl one, for Alpine, is built by zig and contains
- * its C++ library.
+ * Each contains its C++ runtime. conda-forge's GCC builds those for glibc on a sysroot of version 2.28, which
+ * Node 26 needs too (Debian 10, RHEL 8). zig builds the one for musl (Alpine).
  */
-import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { HOST_ADDON, packHostAddon } from './build.mjs';
-import { isAbove, lowerVersions, neededVersions, parseVersion } from './elf-versions.mjs';
 import { buildFrom, findProgram, isFresh, NATIVE_INPUTS, root, run, withProgress } from './native.mjs';
+import { findPortabilityFaults } from './portability.ts';
 import { main } from './setup.mjs';
-
-const FLOORS = { GLIBC: '2.28', GLIBCXX: '3.4.25', CXXABI: '1.3.11' };
 
 /** This machine's toolchain cannot build a target. It does not indicate an error in the sources. */
 class ToolchainError extends Error {}
 
-const OLD_LIBSTDCXX = `-DCMAKE_CXX_FLAGS=-include ${join(root, 'cmake/old-libstdcxx.h')}`;
+/** conda's own specs add the compiler's folder as an RPATH. */
+const NO_RPATH = '-DCMAKE_SHARED_LINKER_FLAGS=-specs=builtin.specs';
 
 const TARGETS = {
   x64: {
-    programs: ['cmake', 'g++', 'strip'],
-    remedy: 'Install CMake 4.4, GCC 16 and binutils.',
-    strip: 'strip',
-    options: [OLD_LIBSTDCXX],
+    compiler: 'x86_64-conda-linux-gnu-g++',
+    strip: 'x86_64-conda-linux-gnu-strip',
+    options: [NO_RPATH, '-DCMAKE_CXX_COMPILER=x86_64-conda-linux-gnu-g++'],
   },
   arm64: {
-    programs: ['cmake', 'aarch64-linux-gnu-g++', 'aarch64-linux-gnu-strip'],
-    remedy:
-      'Install CMake 4.4, and run: apt-get install g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static',
-    strip: 'aarch64-linux-gnu-strip',
-    options: [OLD_LIBSTDCXX, `-DCMAKE_TOOLCHAIN_FILE=${join(root, 'cmake/aarch64-linux-gnu.cmake')}`],
+    compiler: 'aarch64-conda-linux-gnu-g++',
+    strip: 'aarch64-conda-linux-gnu-strip',
+    options: [NO_RPATH, `-DCMAKE_TOOLCHAIN_FILE=${join(root, 'cmake/aarch64-linux-gnu.cmake')}`],
   },
   'x64-musl': {
-    programs: ['cmake', 'zig', 'strip'],
-    remedy: 'Install cmake, binutils and zig 0.15 (from ziglang.org or conda-forge).',
+    compiler: 'zig',
     strip: 'strip',
     options: [`-DCMAKE_TOOLCHAIN_FILE=${join(root, 'cmake/x86_64-linux-musl.cmake')}`],
   },
@@ -53,32 +46,21 @@ async function runOrThrow(command) {
   if (code !== 0) throw new Error(`${output}\n${command.join(' ')} failed with exit code ${code}`);
 }
 
-/** The highest required symbol version of each family: "GLIBC 2.14, GLIBCXX 3.4.22". */
-function summary(file) {
-  const highest = {};
-  for (const { version } of neededVersions(file)) {
-    const [family, numbers] = parseVersion(version);
-    const best = highest[family];
-    if (best === undefined || isAbove(version, { [family]: best })) highest[family] = numbers.join('.');
-  }
-  return Object.entries(highest)
-    .map(([family, version]) => `${family} ${version}`)
-    .join(', ');
-}
-
 function productOf(target) {
   const [arch, libc = 'glibc'] = target.split('-');
   return join(root, 'prebuilds', `linux-${arch}`, `kvasir.${libc}.node`);
 }
 
 async function prebuild(target) {
-  const { programs, remedy, strip, options } = TARGETS[target];
+  const { compiler, strip, options } = TARGETS[target];
   if (process.platform !== 'linux' || (target.startsWith('x64') && process.arch !== 'x64')) {
     throw new ToolchainError(`linux-${target}: cannot be built on ${process.platform}-${process.arch}`);
   }
-  const missing = programs.filter((name) => findProgram(name) === null);
+  const missing = ['cmake', compiler, strip, 'readelf'].filter((name) => findProgram(name) === null);
   if (missing.length > 0) {
-    throw new ToolchainError(`linux-${target}: ${missing.join(', ')} not found. ${remedy}`);
+    throw new ToolchainError(
+      `linux-${target}: ${missing.join(', ')} not found. See docs/internals/releasing.md.`,
+    );
   }
   const ccache = findProgram('ccache');
   const build = join(root, `build-prebuild-${target}`);
@@ -112,21 +94,13 @@ async function prebuild(target) {
     const built = join(build, 'Release/kvasir.node');
     // Strip only debug information, because crash reports take function names from the symbol table.
     await runOrThrow([strip, '--strip-debug', built]);
-    const file = readFileSync(built);
-    const before = summary(file);
-    const left = lowerVersions(file, FLOORS);
-    if (left.length > 0) {
-      const names = left.map(({ symbol, version }) => `  ${version} ${symbol}`).join('\n');
+    const faults = findPortabilityFaults(built);
+    if (faults.length > 0) {
       throw new ToolchainError(
-        `linux-${target}: needs newer system libraries than Node 26 does (${JSON.stringify(FLOORS)}):\n${names}`,
+        `linux-${target}: it would not load wherever Node 26 does, because it ${faults.join(', ')}. See docs/internals/releasing.md.`,
       );
     }
-    mkdirSync(dirname(productOf(target)), { recursive: true });
-    writeFileSync(productOf(target), file);
-    chmodSync(productOf(target), 0o755);
-    // musl has no symbol versions.
-    const needs = before === '' ? '' : `, needs ${summary(file)} (as linked: ${before})`;
-    console.log(`\nlinux-${target}: ${file.length} bytes${needs}`);
+    cpSync(built, productOf(target));
   });
 }
 

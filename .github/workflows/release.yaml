@@ -17,7 +17,6 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
-    # A newer Debian would make the addons need a newer glibc.
     container: node:26-bookworm
     steps:
       - uses: actions/checkout@v5
@@ -29,9 +28,8 @@ jobs:
           init-shell: none
       - name: Install the toolchains
         run: |
-          apt-get update
-          apt-get install -y --no-install-recommends g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static
-          micromamba create -y -p /opt/tools --override-channels -c conda-forge gxx=16 cmake=4.4 zig=0.15 kubernetes-helm=4
+          micromamba create -y -p /opt/tools --override-channels -c conda-forge cmake=4.4 zig=0.15 kubernetes-helm=4 \
+            gxx_impl_linux-64=16 sysroot_linux-64=2.28 gxx_impl_linux-aarch64=15 sysroot_linux-aarch64=2.28
       - name: Build and try the release
         run: |
           chown -R root: . "$HOME"

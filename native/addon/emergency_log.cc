@@ -1,6 +1,5 @@
 #include "emergency_log.h"
 
-#include <cxxabi.h>
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -12,8 +11,10 @@
 #include <mutex>
 #include <new>
 #include <set>
+#include <string_view>
 #include <system_error>
 #include <tuple>
+#include <typeinfo>
 
 #include "base/check.h"
 #include "v8_isolate.h"
@@ -48,13 +49,14 @@ void append_to_emergency_files(const char* message) {
   }
 }
 
+void report_failed_new() { report_crash_cause("Out Of Memory in operator new!"); }
+
 void report_uncaught_exception() {
-  // Avoids std::current_exception(), which needs a newer libstdc++ than the prebuilt binaries may require.
-  if (abi::__cxa_current_exception_type() == nullptr) return;
+  if (std::current_exception() == nullptr) return;
   try {
     throw;
   } catch (const std::bad_alloc&) {
-    report_crash_cause("Out Of Memory in operator new!");
+    report_failed_new();
   } catch (const std::system_error& error) {
     if (error.code() == std::errc::resource_unavailable_try_again) {
       report_crash_cause("Cannot start a thread: out of memory, or at the limit for threads.");
@@ -67,6 +69,29 @@ void report_uncaught_exception() {
   } catch (...) {
     report_crash_cause("Uncaught C++ exception of unknown type");
   }
+}
+
+// Node's C++ runtime is apart from the addon's, and has its own terminate handler. The addon cannot rethrow
+// an exception of that runtime, so it reports only the type.
+void install_node_terminate_handler() {
+  static const auto set_terminate =
+      reinterpret_cast<decltype(&std::set_terminate)>(dlsym(RTLD_DEFAULT, "_ZSt13set_terminatePFvvE"));
+  static const auto exception_type =
+      reinterpret_cast<const std::type_info* (*)()>(dlsym(RTLD_DEFAULT, "__cxa_current_exception_type"));
+  // With sanitizers, the two share one runtime.
+  if (set_terminate == nullptr || exception_type == nullptr || set_terminate == &std::set_terminate) return;
+  static const std::terminate_handler previous = set_terminate([] {
+    if (const std::type_info* const type = exception_type()) {
+      // Each runtime has its own type_info objects.
+      if (std::string_view(type->name()) == typeid(std::bad_alloc).name()) {
+        report_failed_new();
+      } else {
+        report_crash_cause("Uncaught C++ exception of type %s", type->name());
+      }
+    }
+    if (previous != nullptr) previous();
+    abort();
+  });
 }
 
 V8Isolate::OomHandler node_oom_handler() {
@@ -89,6 +114,7 @@ void install_crash_cause_handlers() {
     if (previous != nullptr) previous();
     abort();
   });
+  install_node_terminate_handler();
   // V8 keeps one handler, so ours is installed only if it can chain to Node's.
   if (node_oom_handler() != nullptr) V8Isolate().set_oom_handler(report_v8_out_of_memory);
 }

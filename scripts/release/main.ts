@@ -21,7 +21,8 @@ import { findOutdatedResults } from './results.js';
 const root = process.cwd();
 const OUTPUT = join(root, 'build-release');
 const CHART = 'deploy/helm/kvasir';
-const PROGRAMS = ['git', 'npm', 'helm', 'cmake', 'g++', 'strip', 'aarch64-linux-gnu-g++', 'zig'];
+const COMPILERS = ['x86_64-conda-linux-gnu-g++', 'aarch64-conda-linux-gnu-g++', 'zig'];
+const PROGRAMS = ['git', 'npm', 'helm', 'cmake', 'strip', 'readelf', ...COMPILERS];
 const PREBUILDS = [
   'linux-x64/kvasir.glibc.node',
   'linux-x64/kvasir.musl.node',

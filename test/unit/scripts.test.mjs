@@ -12,10 +12,10 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { isAbove, lowerVersions, neededVersions, parseVersion } from '../../scripts/elf-versions.mjs';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
   buildFrom,
+  compile,
   compilePlan,
   findProgram,
   isFresh,
@@ -25,6 +25,7 @@ import {
   withProgress,
   writeUnits,
 } from '../../scripts/native.mjs';
+import { findPortabilityFaults } from '../../scripts/portability.ts';
 import { checkNodeVersion, dependenciesAreFresh } from '../../scripts/setup.mjs';
 import { connectHint, serverArguments } from '../../scripts/start.mjs';
 import { WAIT_MS } from '../support/timeouts.js';
@@ -36,6 +37,15 @@ beforeEach(() => {
 afterEach(() => rmSync(dir, { recursive: true }));
 
 describe('build tools', () => {
+  test('a compiler without a static C++ library is refused before the build', async () => {
+    writeFileSync(join(dir, 'c++'), '#!/bin/sh\necho libstdc++.a\n', { mode: 0o755 });
+    vi.stubEnv('CXX', join(dir, 'c++'));
+    onTestFinished(() => vi.unstubAllEnvs());
+    await expect(compile(dir, () => {}, { tool: 'cmake', commands: [] })).rejects.toThrow(
+      'install libstdc++-static',
+    );
+  });
+
   test('findProgram returns the first executable file on PATH', () => {
     mkdirSync(join(dir, 'a'));
     mkdirSync(join(dir, 'b/tool'), { recursive: true });
@@ -211,48 +221,34 @@ describe('progress', () => {
   });
 });
 
-describe('symbol versions', () => {
-  test('compare by number within their family', () => {
-    expect(parseVersion('GLIBCXX_3.4.21')).toEqual(['GLIBCXX', [3, 4, 21]]);
-    const floors = { GLIBC: '2.28' };
-    expect(
-      ['GLIBC_2.9', 'GLIBC_2.28', 'GLIBC_2.28.1', 'GLIBC_2.34', 'GLIBC_3', 'GCC_9'].map((v) =>
-        isAbove(v, floors),
-      ),
-    ).toEqual([false, false, true, true, true, false]);
-    expect(isAbove('GLIBC_PRIVATE', floors)).toBe(true);
+describe('the check of prebuilt addons', () => {
+  /** Links a library against a stand-in for `needed` whose one symbol has `version`. */
+  function faultsOf(needed, version, ...options) {
+    const link = (name, input, ...flags) =>
+      execFileSync('cc', ['-shared', '-fPIC', '-nostdlib', '-o', name, '-xc', '-', '-xnone', ...flags], {
+        cwd: dir,
+        input,
+      });
+    writeFileSync(join(dir, 'map'), `${version} { global: f; };`);
+    link('needed.so', 'void f(void) {}', `-Wl,-soname,${needed},--version-script=map`);
+    link('addon.node', 'void f(void); void g(void) { f(); }', 'needed.so', ...options);
+    return findPortabilityFaults(join(dir, 'addon.node'));
+  }
+
+  test.each([
+    ['libc.so.6', 'GLIBC_2.2.5', []],
+    ['libm.so.6', 'GLIBC_2.9', []],
+    ['libpthread.so.0', 'GLIBC_2.28', []],
+    ['libm.so.6', 'GLIBC_2.29', ['needs GLIBC_2.29']],
+    ['libc.so.6', 'GLIBC_ABI_DT_RELR', ['needs GLIBC_ABI_DT_RELR']],
+    ['libstdc++.so.6', 'GLIBCXX_3.4', ['needs libstdc++.so.6', 'needs GLIBCXX_3.4']],
+  ])('%s with %s', (needed, version, faults) => {
+    expect(faultsOf(needed, version).filter((fault) => fault.startsWith('needs'))).toEqual(faults);
   });
 
-  test('are read and lowered in a library', () => {
-    const source = join(dir, 'x.cc');
-    const library = join(dir, 'x.so');
-    writeFileSync(
-      source,
-      `#include <condition_variable>
-       #include <cstring>
-       extern "C" size_t f(std::condition_variable& c, std::unique_lock<std::mutex>& l, const char* s) {
-         c.wait(l);
-         c.notify_one();
-         return strlen(s);
-       }`,
+  test.each(['--enable-new-dtags', '--disable-new-dtags'])('finds a search path, with %s', (tags) => {
+    expect(faultsOf('libc.so.6', 'GLIBC_2.28', `-Wl,${tags},-rpath,/opt/lib`).join()).toMatch(
+      /^searches .*\/opt\/lib/,
     );
-    execFileSync('c++', ['-shared', '-fPIC', '-O0', '-std=c++23', '-o', library, source]);
-    const file = readFileSync(library);
-    const versionOf = (name) => neededVersions(file).find(({ symbol }) => symbol === name)?.version;
-    const wait = '_ZNSt18condition_variable4waitERSt11unique_lockISt5mutexE';
-    expect(versionOf('strlen')).toMatch(/^GLIBC_2\./);
-    const built = versionOf(wait);
-    expect(built).toMatch(/^GLIBCXX_3\.4\.\d+$/);
-
-    // notify_one needs only its oldest symbol version, which is within the limit. The version of `wait` is
-    // lowered to fit the limit.
-    expect(lowerVersions(file, { GLIBCXX: '3.4.11' })).toEqual([]);
-    expect(versionOf(wait)).toBe(built === 'GLIBCXX_3.4.11' ? built : undefined);
-    // Symbols that cannot be lowered are reported.
-    expect(lowerVersions(file, { GLIBC: '1.0' })).toContainEqual({
-      symbol: 'strlen',
-      version: versionOf('strlen'),
-    });
-    expect(() => neededVersions(Buffer.from('not a library at all'))).toThrow(/ELF/);
   });
 });

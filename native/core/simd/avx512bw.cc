@@ -6,12 +6,6 @@
 #ifdef KVASIR_X86
 #include <immintrin.h>
 
-#if defined(__GNUC__) && !defined(__clang__)
-// gcc 12 warns about the "undefined" vectors inside its own intrinsics (gcc bug 105593).
-#pragma GCC diagnostic ignored "-Wuninitialized"
-#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
-#endif
-
 #define KVASIR_TARGET __attribute__((target("avx512f,avx512bw,avx512vl,popcnt,bmi")))
 
 namespace kvasir::simd {

@@ -78,6 +78,18 @@ describe('standalone', () => {
     expect(await logAfterAbort()).toContain('Out Of Memory in operator new');
   });
 
+  test.skipIf(SANITIZED)("no memory for operator new in Node's C++ runtime", async () => {
+    const directory = temporaryDirectory();
+    const addon = join(directory, 'greedy.node');
+    const input = 'extern "C" void* napi_register_module_v1() { return operator new(1UL << 62); }';
+    execFileSync('c++', ['-shared', '-fPIC', '-xc++', '-', '-o', addon], { input });
+    const preload = join(directory, 'load.cjs');
+    writeFileSync(preload, `process.on('SIGWINCH', () => require('./greedy.node'));`);
+    const { server, logAfterAbort } = await startWithLogFile([], { nodeFlags: ['--require', preload] });
+    process.kill(server.pid, 'SIGWINCH');
+    expect(await logAfterAbort()).toContain('Out Of Memory in operator new');
+  });
+
   test.skipIf(SANITIZED)('no memory for the stack of a thread', async () => {
     // A thread's stack is as large as the limit for the main stack, so a high limit makes thread creation
     // fail.

@@ -2,9 +2,9 @@
 // Accurately with Integers", PLDI 2010): scale the value's rounding interval by a 64-bit power of ten, then
 // take the shortest decimal inside it.
 //
-// std::to_chars is no substitute. It needs a newer libstdc++ than the prebuilt binaries may use, and it gives
-// other digits for about one double in a thousand. Clients and DEBUG DIGEST compare these digits with
-// Valkey's, which also fixes the choice of powers and the treatment of ties below.
+// std::to_chars is no substitute. It gives other digits for about one double in a thousand. Clients and DEBUG
+// DIGEST compare these digits with Valkey's, which also fixes the choice of powers and the treatment of ties
+// below.
 #include <algorithm>
 #include <array>
 #include <bit>
