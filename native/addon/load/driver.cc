@@ -23,7 +23,8 @@ namespace {
 
 constexpr size_t kReadBytes = 256 * 1024;
 constexpr int kEvents = 1024;
-constexpr int kMptcp = 262;  // IPPROTO_MPTCP, which older C libraries lack
+constexpr int kMptcp = 262;        // IPPROTO_MPTCP, which older C libraries lack
+constexpr int kEpollPwait2 = 441;  // SYS_epoll_pwait2 on x86-64 and arm64, likewise
 constexpr int64_t kSecond = 1'000'000'000;
 constexpr int64_t kTick = 500'000;
 // A listen backlog is often 511; connecting in steps below it, each ended by an answered PING, never
@@ -326,10 +327,9 @@ bool Driver::poll_ns(int64_t timeout_ns, bool sending) {
   epoll_event events[kEvents];
   const timespec timeout{timeout_ns / kSecond, timeout_ns % kSecond};
   // Only fractions of a millisecond need epoll_pwait2, which came with Linux 5.11 and has no wrapper in musl.
-  const int n =
-      timeout_ns % 1'000'000 == 0
-          ? epoll_wait(epoll_, events, kEvents, static_cast<int>(timeout_ns / 1'000'000))
-          : static_cast<int>(syscall(SYS_epoll_pwait2, epoll_, events, kEvents, &timeout, nullptr, 0));
+  const int n = timeout_ns % 1'000'000 == 0
+                    ? epoll_wait(epoll_, events, kEvents, static_cast<int>(timeout_ns / 1'000'000))
+                    : static_cast<int>(syscall(kEpollPwait2, epoll_, events, kEvents, &timeout, nullptr, 0));
   if (n < 0) return errno == EINTR || fail(errno_text("epoll_wait"));
   for (int i = 0; i < n; i++) {
     if (!handle(*static_cast<Connection*>(events[i].data.ptr), events[i].events, sending)) return false;
