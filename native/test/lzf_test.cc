@@ -56,6 +56,16 @@ TEST(what_is_compressed_comes_back) {
   }
 }
 
+TEST(text_after_noise_is_compressed) {
+  Rng rng(4);
+  std::string noise(1 << 20, '\0');
+  for (char& c : noise) c = static_cast<char>(rng.below(256));
+  const std::string text = random_text(rng, 1 << 18);
+  std::vector<char> packed;
+  const size_t apart = compress(noise, 2 << 20, &packed) + compress(text, 2 << 20, &packed);
+  CHECK(compress(noise + text, 2 << 20, &packed) < apart + 4096);
+}
+
 TEST(runs_become_short) {
   std::vector<char> packed;
   CHECK(compress(std::string(1000, 'x'), 996, &packed) < 30);

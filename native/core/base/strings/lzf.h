@@ -18,7 +18,8 @@ namespace kvasir {
 // Compresses into out. Returns the number of bytes written, or 0 if they would exceed `room`.
 size_t lzf_compress(Slice in, char* out, size_t room);
 
-// Decompresses at most `size` bytes. Returns their number, or 0 if `in` is invalid or expands to more.
+// Decompresses at most `size` bytes. Returns their number, or 0 if `in` is invalid or expands to more. It may
+// overwrite all `size` bytes.
 size_t lzf_decompress(Slice in, char* out, size_t size);
 
 }  // namespace kvasir
