@@ -253,3 +253,35 @@ test('an option of SET matches in any case, and with no other bytes', async () =
   for (const word of ['', '\0NX', ' NX', 'N\x18', 'xKEEPTTL', 'xxxxxxxxNX'])
     expect(await client.send('SET', 'k', 'v', word), word).toEqual(new RespError('ERR syntax error'));
 });
+
+test('LCS takes the textbook path through strings of several machine words', async () => {
+  let seed = 1;
+  const random = (length) =>
+    Array.from({ length }, () => {
+      seed = (seed * 48_271) % 2_147_483_647;
+      return 'abcd'[seed % 4];
+    }).join('');
+  for (const [m, n] of [
+    [1, 200],
+    [200, 1],
+    [70, 63],
+    [64, 64],
+    [50, 65],
+    [300, 128],
+    [129, 257],
+  ]) {
+    const [a, b] = [random(m), `${'z'.repeat(n > 200 ? 130 : 0)}${random(n)}`];
+    let above = Array(b.length + 1).fill('');
+    for (const c of a) {
+      const row = [''];
+      for (let j = 0; j < b.length; j++) {
+        const longer = above[j + 1].length > row[j].length ? above[j + 1] : row[j];
+        row.push(c === b[j] ? above[j] + c : longer);
+      }
+      above = row;
+    }
+    await client.send('MSET', 'a', a, 'b', b);
+    expect(await client.send('LCS', 'a', 'b')).toBe(above.at(-1));
+    expect(await client.send('LCS', 'a', 'b', 'LEN')).toBe(above.at(-1).length);
+  }
+});

@@ -1,11 +1,14 @@
 // LCS: the longest common subsequence of two strings.
-#include <algorithm>
+#include <array>
+#include <bit>
 #include <cstdint>
+#include <cstring>
 #include <limits>
 #include <memory>
 #include <new>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/math/numbers.h"
@@ -17,53 +20,55 @@ namespace kvasir {
 
 namespace {
 
-// The textbook algorithm tabulates the LCS length of every pair of prefixes. The length needs only two rows.
-// Backtracking needs one bit per cell: where the last characters differ, whether dropping that of `a` leaves
-// a longer LCS than dropping that of `b`.
+// The textbook algorithm tabulates the LCS length of every pair of prefixes. Along a row, that grows by at
+// most one for each character of `b`, so a row is a vector of bits, and an addition gives the next one
+// (Crochemore, Iliopoulos, Pinzon and Reid, 2001). A bit is 0 where the length grows.
 class LcsTable {
  public:
   // Computes length() and, if with_path, the bits for up(). Returns false if out of memory.
   bool compute(Slice a, Slice b, bool with_path) {
     if (a.empty() || b.empty()) return true;
-    width_ = b.size;
+    row_bytes_ = (b.size + 7) / 8;
     if (with_path) {
       // Bounded, because the caller has checked the size of a table with 32 bits per cell.
-      bits_.reset(new (std::nothrow) uint64_t[(a.size * b.size + 63) / 64]());
-      if (!bits_) return false;
+      rows_.reset(new (std::nothrow) uint8_t[a.size * row_bytes_]);
+      if (!rows_) return false;
     }
-    // row[j] is the LCS length of the prefixes of i and j characters, or of i - 1 and j until it is updated.
-    std::vector<uint32_t> row(b.size + 1, 0);
-    for (size_t i = 1; i <= a.size; i++) {
-      const char c = a[i - 1];
-      uint32_t diagonal = 0;
-      for (size_t j = 1; j <= b.size; j++) {
-        const uint32_t above = row[j];
-        const uint32_t left = row[j - 1];
-        if (c == b[j - 1]) {
-          row[j] = diagonal + 1;
-        } else {
-          row[j] = std::max(above, left);
-          if (with_path && above > left) set_up(i, j);
-        }
-        diagonal = above;
+    const size_t words = (b.size + 63) / 64;
+    // For each character of `a`, the places where `b` has it. The first mask takes all other characters.
+    std::array<size_t, 256> mask_of{};
+    size_t masks_end = words;
+    for (const char c : a.view()) {
+      if (size_t& mask = mask_of[static_cast<uint8_t>(c)]; mask == 0)
+        mask = std::exchange(masks_end, masks_end + words);
+    }
+    std::vector<uint64_t> masks(masks_end);
+    for (size_t j = 0; j < b.size; j++)
+      masks[mask_of[static_cast<uint8_t>(b[j])] + j / 64] |= uint64_t{1} << j % 64;
+
+    std::vector<uint64_t> row(words, ~uint64_t{0});
+    for (size_t i = 0; i < a.size; i++) {
+      const uint64_t* const mask = &masks[mask_of[static_cast<uint8_t>(a[i])]];
+      unsigned __int128 sum = 0;
+      for (size_t w = 0; w < words; w++) {
+        sum = (sum >> 64) + row[w] + (row[w] & mask[w]);
+        row[w] = static_cast<uint64_t>(sum) | (row[w] & ~mask[w]);
       }
+      if (with_path) memcpy(&rows_[i * row_bytes_], row.data(), row_bytes_);
     }
-    length_ = row[b.size];
+    for (const uint64_t word : row) length_ += static_cast<uint32_t>(std::popcount(~word));
     return true;
   }
   [[nodiscard]] uint32_t length() const { return length_; }
+  // For prefixes whose last characters differ: whether dropping that of `a` leaves a longer LCS than dropping
+  // that of `b`.
   [[nodiscard]] bool up(size_t i, size_t j) const {
-    const size_t cell = (i - 1) * width_ + (j - 1);
-    return (bits_[cell / 64] >> (cell % 64) & 1) != 0;
+    return (rows_[(i - 1) * row_bytes_ + (j - 1) / 8] >> (j - 1) % 8 & 1) == 0;
   }
 
  private:
-  void set_up(size_t i, size_t j) {
-    const size_t cell = (i - 1) * width_ + (j - 1);
-    bits_[cell / 64] |= uint64_t{1} << (cell % 64);
-  }
-  std::unique_ptr<uint64_t[]> bits_;
-  size_t width_ = 0;
+  std::unique_ptr<uint8_t[]> rows_;
+  size_t row_bytes_ = 0;
   uint32_t length_ = 0;
 };
 
