@@ -170,9 +170,7 @@ void pfmerge_command(Call& call) {
     value.data[4] = static_cast<uint8_t>(hll::Encoding::kDense);
     simd::kernels().hll_pack(value.data + hll::kHeaderSize, raw);
   } else {
-    for (size_t i = 0; i < hll::kRegisters; i++) {
-      if (raw[i] != 0) hll::raise(value, i, raw[i], sparse_limit(call));
-    }
+    hll::raise_all(value, raw, sparse_limit(call));
   }
   hll::invalidate_cardinality(value.data);
   key.changed(kNotifyString, "pfadd");

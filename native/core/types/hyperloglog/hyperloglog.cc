@@ -102,16 +102,27 @@ Change raise_in_dense(String& s, size_t index, uint8_t value) {
   return raise_dense(registers_of(s), index, value);
 }
 
-Change raise_sparse(String& s, size_t index, uint8_t value, size_t sparse_max_bytes) {
+// The start of a run, from which a search may begin.
+struct SparsePlace {
+  size_t at = kHeaderSize;
+  size_t index = 0;  // of its first register
+};
+
+// `from` is before the run that holds the register, or at the first run. It advances to a place that is
+// so for any later register.
+Change raise_sparse(String& s, size_t index, uint8_t value, size_t sparse_max_bytes, SparsePlace* from) {
   if (value > kMaxSparseValue) return raise_in_dense(s, index, value);
 
   SparseRun previous{}, run{};
-  size_t at = kHeaderSize;
-  size_t offset = index;  // of the register, from the start of `run`
+  size_t at = from->at;
+  size_t offset = index - from->index;  // of the register, from the start of `run`
+  SparsePlace unchanged = *from;        // the run before `previous`
   for (;; at += run.bytes, offset -= run.length, previous = run) {
     if (!read_run(s, at, &run)) return Change::kCorrupt;
     if (offset < run.length) break;
+    unchanged = {at - previous.bytes, index - offset - previous.length};
   }
+  *from = unchanged;
   if (run.value >= value) return Change::kNone;
 
   // Split the run around the register. The size limit applies before any joining.
@@ -133,6 +144,11 @@ Change raise_sparse(String& s, size_t index, uint8_t value, size_t sparse_max_by
   encoder.splice_into(s, at - previous.bytes, end);
   invalidate_cardinality(s.data);
   return Change::kChanged;
+}
+
+Change raise(String& s, size_t index, uint8_t value, size_t sparse_max_bytes, SparsePlace* from) {
+  if (encoding_of(s.slice()) == Encoding::kDense) return raise_dense(registers_of(s), index, value);
+  return raise_sparse(s, index, value, sparse_max_bytes, from);
 }
 
 // Otmar Ertl, New cardinality estimation algorithms for HyperLogLog sketches, 2017: sigma and tau.
@@ -226,12 +242,19 @@ Register register_of(Slice element) {
 
 Change add(String& s, Slice element, size_t sparse_max_bytes) {
   const auto [index, value] = register_of(element);
-  return raise(s, index, value, sparse_max_bytes);
+  SparsePlace from;
+  return raise(s, index, value, sparse_max_bytes, &from);
 }
 
-Change raise(String& s, size_t index, uint8_t value, size_t sparse_max_bytes) {
-  if (encoding_of(s.slice()) == Encoding::kDense) return raise_dense(registers_of(s), index, value);
-  return raise_sparse(s, index, value, sparse_max_bytes);
+void raise_all(String& s, const uint8_t* raw, size_t sparse_max_bytes) {
+  SparsePlace from;
+  for (size_t first = 0; first < kRegisters; first += sizeof(uint64_t)) {
+    uint64_t eight;
+    memcpy(&eight, raw + first, sizeof eight);
+    for (size_t i = first; eight != 0; i++, eight >>= 8) {
+      if (raw[i] != 0) raise(s, i, raw[i], sparse_max_bytes, &from);
+    }
+  }
 }
 
 bool to_dense(String& s) {

@@ -64,8 +64,8 @@ Register register_of(Slice element);
 // Adds an element. Sparse strings turn dense when they would become longer than sparse_max_bytes, or a value
 // is too large for them.
 Change add(String& s, Slice element, size_t sparse_max_bytes);
-// Sets a register to `value`, unless the register is larger already.
-Change raise(String& s, size_t index, uint8_t value, size_t sparse_max_bytes);
+// Raises each register to that of `raw`, in turn.
+void raise_all(String& s, const uint8_t* raw, size_t sparse_max_bytes);
 // False: corrupt, and nothing was changed.
 bool to_dense(String& s);
 // Raises each register of `raw` to that of `s`. Returns false if `s` is corrupt; `raw` may then have changed.
