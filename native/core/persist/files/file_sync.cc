@@ -1,6 +1,8 @@
 #include "persist/files/file_sync.h"
 
+#include <fcntl.h>
 #include <pthread.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -8,6 +10,21 @@
 #include "base/check.h"
 
 namespace kvasir {
+
+namespace {
+
+// A log is read only after a restart. Freeing its cached pages lets the next writes reuse them, which is
+// cheaper than getting new ones. The end stays, or the next append would have to read its page first.
+int sync_and_free_cache(int fd) {
+  constexpr off_t kKeptBytes = off_t{4} << 20;
+  struct stat before{};
+  const bool is_long = fstat(fd, &before) == 0 && before.st_size > kKeptBytes;
+  const int error = sync_file_data(fd);
+  if (error == 0 && is_long) posix_fadvise(fd, 0, before.st_size - kKeptBytes, POSIX_FADV_DONTNEED);
+  return error;
+}
+
+}  // namespace
 
 int sync_file_data(int fd) {
   while (fdatasync(fd) != 0) {
@@ -52,7 +69,7 @@ void FileSync::run() {
     if (jobs_.empty()) return;
     const Job job = jobs_.front();
     lock.unlock();
-    int error = sync_file_data(job.fd);
+    int error = sync_and_free_cache(job.fd);
     if (job.close && ::close(job.fd) != 0 && error == 0 && errno != EINTR) error = errno;
     lock.lock();
     jobs_.pop_front();
