@@ -164,13 +164,15 @@ Admission::Admission(Core* core, const Parts& parts) : core_(*core), parts_(part
   return false;
 }
 
-[[gnu::flatten, gnu::noinline]] bool Admission::needs_memory_check(const Command& command) {
+[[gnu::flatten, gnu::noinline]] bool Admission::needs_memory_check(const Client& c, const Pending& p) {
   const Settings& settings = core_.settings;
-  if (core_.keyspace.limits_any_database() && (command.flags & kCmdWrite) != 0) return true;
   if (settings.maxmemory != 0 ? !parts_.eviction.is_idle() : container_.is_full()) return true;
-  return settings.maxmemory_clients != 0 &&
-         core_.client_memory.limited_bytes() >
-             client_memory_limit(settings.maxmemory_clients, settings.maxmemory);
+  if (settings.maxmemory_clients != 0 &&
+      core_.client_memory.limited_bytes() >
+          client_memory_limit(settings.maxmemory_clients, settings.maxmemory))
+    return true;
+  return core_.keyspace.limits_any_database() && (p.command->flags & kCmdWrite) != 0 &&
+         !parts_.limits.begin_if_within_limit(c, p);
 }
 
 bool Admission::serves_reads() const {

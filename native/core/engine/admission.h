@@ -60,7 +60,7 @@ class Admission {
   [[gnu::always_inline]] Verdict check_request(Client& c, const Pending& p) {
     if (!p.command->accepts(p.request.argc) || c.user->restricted ||
         ((core_.settings.maxmemory | core_.settings.maxmemory_clients | in_container_) != 0 &&
-         needs_memory_check(*p.command)) ||
+         needs_memory_check(c, p)) ||
         (core_.is_replica() && (p.command->flags & kCmdReadonly) == 0) ||
         core_.keyspace.hold().holder != nullptr || (core_.keyspace.clustered() && !has_one_served_key(p)))
         [[unlikely]] {
@@ -83,8 +83,9 @@ class Admission {
   void export_begun() { gates_writes_ = true; }
 
  private:
-  // Whether the server is above a limit, or the command writes while databases have limits.
-  [[nodiscard]] bool needs_memory_check(const Command& command);
+  // Whether a limit of the server or of a database may act on the request. If not, a write to a limited
+  // database is now being measured.
+  [[nodiscard]] bool needs_memory_check(const Client& c, const Pending& p);
   // Whether the role lets the server answer reads.
   [[nodiscard]] bool serves_reads() const;
   [[nodiscard, gnu::always_inline]] bool has_one_served_key(const Pending& p) const {

@@ -147,6 +147,15 @@ void DatabaseLimits::begin_command(const Client& c, int db, const Pending& p) {
   }
 }
 
+bool DatabaseLimits::begin_if_within_limit(const Client& c, const Pending& p) {
+  if (p.command->db_args != DbArgs::kNone) return false;
+  Database& db = core_.keyspace.db(c.db);
+  if (db.limit() == 0) return true;
+  if (db.bytes_over_limit() > 0 || p.request.wire_bytes > db.limit()) return false;
+  if (obeys_database_limits(core_, c, *p.command)) measure(db);
+  return true;
+}
+
 void DatabaseLimits::measure(Database& db) {
   if (db.limit() != 0 && std::ranges::find(measured_, &db, &Measured::db) == measured_.end())
     measured_.push_back({&db, db.key_charge()});

@@ -43,6 +43,8 @@ class DatabaseLimits {
 
   // Precedes a command that runs in database `db`, of the client or of its script or transaction.
   void begin_command(const Client& c, int db, const Pending& p);
+  // begin_command() for a write outside a transaction, if refuses_request() is plainly false.
+  bool begin_if_within_limit(const Client& c, const Pending& p);
   // Whether end_execution() must follow the execution.
   [[nodiscard]] bool is_measuring() const { return !measured_.empty(); }
   // Turns the growth into debts. Unless its client has blocked, it also evicts.
