@@ -50,9 +50,11 @@ void SlotDirectory::pack() {
     if (auto& dicts = dicts_[static_cast<size_t>(slot)]) packed.push_back(std::move(dicts));
   }
   dicts_ = std::move(packed);
+  is_packed_ = true;
 }
 
 void SlotDirectory::unpack() {
+  is_packed_ = false;
   int slot = -1;
   for (auto& dicts : std::exchange(dicts_, Vector<std::unique_ptr<Dicts>>(kSlots))) {
     slot = next_with_dicts(slot + 1);
@@ -67,7 +69,7 @@ SlotDicts& SlotDirectory::create(int slot, TableUsage* usage) {
   index_->with_dicts[word_of(slot)] |= bit_of(slot);
   index_->count++;
   auto dicts = std::make_unique<Dicts>(usage);
-  if (!is_packed()) return *(dicts_[static_cast<size_t>(slot)] = std::move(dicts));
+  if (!is_packed_) return *(dicts_[static_cast<size_t>(slot)] = std::move(dicts));
   for (size_t word = word_of(slot) + 1; word < kWords; word++) index_->ranks[word]++;
   return **dicts_.insert(dicts_.begin() + static_cast<ptrdiff_t>(rank_of(slot)), std::move(dicts));
 }
@@ -77,7 +79,7 @@ void SlotDirectory::erase(int slot) {
   index_->with_dicts[word_of(slot)] &= ~bit_of(slot);
   if (--index_->count == 0) {
     *this = {};
-  } else if (is_packed()) {
+  } else if (is_packed_) {
     dicts_.erase(dicts_.begin() + static_cast<ptrdiff_t>(rank_of(slot)));
     for (size_t word = word_of(slot) + 1; word < kWords; word++) index_->ranks[word]--;
   } else {

@@ -25,7 +25,7 @@ class SlotDirectory {
   [[nodiscard]] bool empty() const { return index_ == nullptr; }
   // nullptr if the slot has no dicts.
   [[nodiscard, gnu::always_inline]] SlotDicts* find(int slot) const {
-    return is_packed() ? find_packed(slot) : dicts_[static_cast<size_t>(slot)].get();
+    return is_packed_ ? find_packed(slot) : dicts_[static_cast<size_t>(slot)].get();
   }
   // Precondition: the slot has no dicts.
   SlotDicts& create(int slot, TableUsage* usage);
@@ -78,7 +78,6 @@ class SlotDirectory {
 
   static size_t word_of(int slot) { return static_cast<size_t>(slot) / 64; }
   static uint64_t bit_of(int slot) { return uint64_t{1} << slot % 64; }
-  [[nodiscard]] bool is_packed() const { return dicts_.size() != kSlots; }
   [[nodiscard]] Bitmap& listed(KeyIndex i) const { return index_->listed[static_cast<size_t>(i)]; }
   [[nodiscard]] size_t rank_of(int slot) const;
   [[nodiscard, gnu::noinline, gnu::pure]] SlotDicts* find_packed(int slot) const;
@@ -89,6 +88,7 @@ class SlotDirectory {
 
   Vector<std::unique_ptr<Dicts>> dicts_;
   std::unique_ptr<Index> index_;
+  bool is_packed_ = true;
 };
 
 }  // namespace kvasir
