@@ -21,3 +21,11 @@ export async function storeRecords(client: RespClient, count: number, kind = 0) 
       Array.from({ length: 100 }, (_, i) => ['SET', `{b}${from + i}`, generatedRecord(from + i, kind)]),
     );
 }
+
+/** Runs `store` without maxmemory, under which its values would stay plain. */
+export async function compressedAtOnce(client: RespClient, store: () => Promise<unknown>) {
+  const [, limit] = (await client.send('CONFIG', 'GET', 'maxmemory')) as string[];
+  await client.send('CONFIG', 'SET', 'maxmemory', 0);
+  await store();
+  await client.send('CONFIG', 'SET', 'maxmemory', limit);
+}

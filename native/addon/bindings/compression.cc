@@ -9,7 +9,8 @@ std::string CompressionBinding::start(bool dictionaries, bool forced) {
   std::string problem = check_compression(dictionaries);
   if (problem.empty())
     core.compression = std::make_unique<ValueCompression>(
-        dictionaries, forced, ValueCompression::Limits{core.settings.maxmemory, core.settings.system_memory});
+        &core.keyspace, dictionaries, forced,
+        ValueCompression::Limits{core.settings.maxmemory, core.settings.system_memory});
   return problem;
 }
 

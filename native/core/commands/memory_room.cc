@@ -41,11 +41,18 @@ size_t evictable_bytes(const Call& call) {
   return 0;
 }
 
+// The most that deferred compression can free.
+size_t compressible_bytes(const Call& call) {
+  const auto& compression = call.core.compression;
+  return compression == nullptr ? 0 : std::min(compression->deferred_bytes(), call.execution.memory_at_start);
+}
+
 size_t memory_ceiling(const Call& call) {
   const size_t bearable = process_ceiling(call.core.settings, call.execution.memory_at_start);
   if (call.execution.changed) return bearable;
-  const size_t limit = static_cast<size_t>(call.core.settings.maxmemory) +
-                       std::max(evictable_bytes(call), MemoryAccount::current().tier_room);
+  const size_t limit =
+      static_cast<size_t>(call.core.settings.maxmemory) +
+      std::max({evictable_bytes(call), compressible_bytes(call), MemoryAccount::current().tier_room});
   // A request that may run over maxmemory, such as a script with allow-oom, has the same margin as any other.
   return std::min(bearable, std::max(limit, call.execution.memory_at_start) + kCeilingMargin);
 }

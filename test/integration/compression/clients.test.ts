@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { CAN_COMPRESS, startCompressing } from '../../support/compression.js';
+import { CAN_COMPRESS, compressedAtOnce, startCompressing } from '../../support/compression.js';
 import { shard, shows } from '../../support/durable-shard.js';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
 import { encodeCommand } from '../../support/resp-client.js';
@@ -138,7 +138,7 @@ describe.skipIf(!CAN_COMPRESS)('with compression', () => {
     ['SORT', ['SORT', 'ids', 'BY', 'nosort', 'GET', 'k*']],
   ])('one %s cannot copy without end', async (_, command) => {
     const { server, client } = await startCompressing('yes', ...LIMIT);
-    await fill(client, 'k', 1, 50_000);
+    await compressedAtOnce(client, () => fill(client, 'k', 1, 50_000));
     await client.send('RPUSH', 'ids', ...times(2000, () => 0));
     await sendWithoutReading(server, [command]);
     await server.logged(/Evicting client/);
@@ -152,7 +152,7 @@ describe.skipIf(!CAN_COMPRESS)('with compression', () => {
     const { server, client } = await startCompressing('yes', ...LIMIT, '--maxmemory-policy', 'noeviction');
     await client.send('SET', 'plain', randomBytes(MB));
     await client.send('RPUSH', 'list', randomBytes(MB));
-    await fill(client, 'k', 1, 150_000);
+    await compressedAtOnce(client, () => fill(client, 'k', 1, 150_000));
     const reader = await sendWithoutReading(server, []);
     const pair = Buffer.concat([other, ['GET', 'k0']].map((command) => Buffer.from(encodeCommand(command))));
     // It keeps about 20 MB of replies unread, of which under 3 MB are copies.
@@ -187,7 +187,7 @@ describe.skipIf(!CAN_COMPRESS)('copies that wait for a stalled replica', () => {
   ];
   async function startStalled(...options: string[]) {
     const started = await shard(1, '--value-compression', 'yes', ...LIMIT, ...options);
-    await fill(started.admin, 'k', 1, SIZE);
+    await compressedAtOnce(started.admin, () => fill(started.admin, 'k', 1, SIZE));
     started.stall();
     return started;
   }

@@ -1,14 +1,14 @@
 /** The memory that ranged reads of compressed values may take. */
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
-import { CAN_COMPRESS, startCompressing } from '../../support/compression.js';
+import { CAN_COMPRESS, compressedAtOnce, startCompressing } from '../../support/compression.js';
 import { figure, MB } from '../../support/tier.js';
 
 const KEYS = Array.from({ length: 300 }, (_, i) => `k${i}`);
 
 async function startAfterReads() {
   const { client } = await startCompressing('yes', '--maxmemory', '16mb');
-  for (const key of KEYS) await client.send('SET', key, 'a'.repeat(60_000));
+  await compressedAtOnce(client, () => client.pipeline(KEYS.map((key) => ['SET', key, 'a'.repeat(60_000)])));
   await client.pipeline(KEYS.map((key) => ['GETRANGE', key, 0, 9]));
   return client;
 }

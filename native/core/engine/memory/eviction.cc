@@ -269,6 +269,7 @@ EvictResult Eviction::reduce(size_t over, Budget budget) {
   if (over == 0) return note(EvictResult::kOk);
   const Settings& settings = core_.settings;
   if (std::exchange(backlog_rule_, settings.eviction) != settings.eviction) backlog_ = {};
+  if (core_.compression != nullptr && core_.compression->is_behind()) return compress_first(over, budget);
   if (settings.eviction.order == EvictionOrder::kNone || (ks.import_mode && !core_.is_replica())) {
     backlog_ = {};
     return note(EvictResult::kFail);
@@ -291,6 +292,21 @@ EvictResult Eviction::reduce(size_t over, Budget budget) {
   const EvictResult result = evict(over, limit_us);
   parts_.latency.sample("eviction-cycle", static_cast<int64_t>(mono_us() - began_us));
   return note(result);
+}
+
+EvictResult Eviction::compress_first(size_t over, Budget budget) {
+  backlog_.growth.observe(over, growth_margin(static_cast<size_t>(core_.settings.maxmemory)));
+  if (!budget.even_if_behind && backlog_.is_out_of_time) return note(EvictResult::kRunning);
+  const uint64_t until_us = run_deadline_us(budget.at_least_us);
+  do {
+    core_.compression->catch_up(0);
+    if (!core_.compression->is_behind() || excess() == 0) {
+      backlog_ = {};
+      return reduce(excess(), budget);
+    }
+  } while (mono_us() < until_us);
+  backlog_.is_out_of_time = true;
+  return note(EvictResult::kRunning);
 }
 
 EvictResult Eviction::evict(size_t bytes, uint64_t limit_us) {

@@ -132,6 +132,9 @@ class Eviction {
   [[nodiscard]] size_t excess() const;
   // Takes the current excess, and evicts keys for what other means cannot free.
   EvictResult reduce(size_t over, Budget budget);
+  // Has the strings compressed that were stored plain while memory was plentiful. Meanwhile writes wait as
+  // they do for eviction, under any policy.
+  EvictResult compress_first(size_t over, Budget budget);
   EvictResult evict(size_t bytes, uint64_t limit_us);
   // Sets pick_. Returns false if there is no candidate.
   bool pick(EvictionSampler& sampler);

@@ -82,6 +82,21 @@ bool schema_covers(const search::Schema& schema, const Entry& e) {
 
 }  // namespace
 
+size_t deferred_savings(const Core& core, const KeySample& sample) {
+  if (core.compression == nullptr || !core.compression->is_behind()) return 0;
+  size_t bytes = 0, tried = 0, saved = 0;
+  for (const Entry* e : sample.entries) {
+    if (e->type() != Type::kString || e->is_compressed()) continue;
+    const PlainString value(*e);
+    if (!may_compress(value.bytes())) continue;
+    bytes += value.bytes().size;
+    if (tried > kMaxTrialCompressedBytes) continue;
+    tried += value.bytes().size;
+    saved += bytes_saved_by(compress_to_frame(value.bytes(), nullptr), e->key().size, value.bytes().size);
+  }
+  return tried == 0 ? 0 : bytes * saved / tried * sample.keys / sample.entries.size();
+}
+
 Need need_of_slots(Core& core, const SlotMask& slots, const DatabaseFilter& databases) {
   Keyspace& ks = core.keyspace;
   const KeySample sample = sample_keys(ks, slots, KeyIndex::kAll, databases);
@@ -93,9 +108,10 @@ Need need_of_slots(Core& core, const SlotMask& slots, const DatabaseFilter& data
   const TierableBytes tierable = estimate_tierable_bytes(sample);
   const auto expiring = static_cast<double>(estimate_slot_memory(ks, slots, KeyIndex::kExpiring, databases));
   const double plain = stored + expansion.plain;
+  const double compressed = stored - std::min(stored, static_cast<double>(deferred_savings(core, sample)));
   return {.plain = plain,
-          .compressed = stored + expansion.without_dictionary,
-          .with_dictionary = stored,
+          .compressed = compressed + expansion.without_dictionary,
+          .with_dictionary = compressed,
           .tierable = std::min(plain, static_cast<double>(tierable.resident + tierable.cold)),
           .expiring = keys > 0 ? plain * std::min(1.0, expiring / keys) : 0};
 }

@@ -32,7 +32,10 @@ struct Need {
   double extrapolated = 0;
 };
 
-// From a sample. Keys that are stored plain here count as plain under every setting.
+// The memory that the sampled keys will free, without a dictionary, when deferred compression catches up.
+size_t deferred_savings(const Core& core, const KeySample& sample);
+
+// From a sample. Keys that stay plain here count as plain under every setting.
 Need need_of_slots(Core& core, const SlotMask& slots, const DatabaseFilter& databases = {});
 
 // What MEMORY USAGE would report on a server, for an entry that this process has decoded. It assumes no

@@ -30,9 +30,10 @@ Holding evictable_of(Core& core, const SlotMask& visible, const Holding& all) {
   Keyspace& ks = core.keyspace;
   if (rule.candidates == KeyIndex::kAll && !ks.protects_any_database())
     return {least_of(all.bytes), least_of(all.tierable)};
-  const TierableBytes strings =
-      estimate_tierable_bytes(sample_keys(ks, visible, rule.candidates, is_evictable));
-  return {least_of(estimate_slot_memory(ks, visible, rule.candidates, is_evictable)),
+  const KeySample sample = sample_keys(ks, visible, rule.candidates, is_evictable);
+  const TierableBytes strings = estimate_tierable_bytes(sample);
+  const size_t bytes = estimate_slot_memory(ks, visible, rule.candidates, is_evictable);
+  return {least_of(saturating_minus(bytes, deferred_savings(core, sample))),
           least_of(strings.resident + strings.cold)};
 }
 
@@ -53,11 +54,13 @@ Room measure_room(Engine& engine, size_t dataset) {
   // A hidden slot is being imported or deleted.
   SlotMask hidden;
   for (int s = 0; s < Database::kSlots; s++) hidden[static_cast<size_t>(s)] = ks.db(0).hidden(s);
-  const size_t hidden_bytes = estimate_slot_memory(ks, hidden);
+  const size_t freeable =
+      estimate_slot_memory(ks, hidden) +
+      (core.compression == nullptr ? 0 : deferred_savings(core, sample_keys(ks, ~hidden)));
   const size_t cold = TierFile::current_cold_bytes();
-  const size_t used = saturating_minus(used_memory() + cold, engine.eviction.not_counted() + hidden_bytes);
+  const size_t used = saturating_minus(used_memory() + cold, engine.eviction.not_counted() + freeable);
 
-  Holding all{.bytes = saturating_minus(dataset + cold, hidden_bytes + ks.snapshot_memory().exempt())};
+  Holding all{.bytes = saturating_minus(dataset + cold, freeable + ks.snapshot_memory().exempt())};
   if (core.tier != nullptr)
     all.tierable = saturating_minus(cold, estimate_tierable_bytes(sample_keys(ks, hidden)).cold) +
                    estimate_tierable_bytes(sample_keys(ks, ~hidden)).resident;

@@ -19,6 +19,7 @@ struct DatabaseDictionary {
   uint64_t rests_until_us = 0;
   // Eligible writes since the dictionary was last compared with one that is made of the whole database.
   size_t unreviewed_bytes = 0;
+  size_t deferred_bytes = 0;  // of writes that stayed plain; they count as eligible once they are compressed
   bool is_review_due = false;
   std::optional<Recompression> recompression;
 };

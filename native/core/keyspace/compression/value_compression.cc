@@ -1,6 +1,7 @@
 #include "keyspace/compression/value_compression.h"
 
 #include <bitset>
+#include <utility>
 
 #include "base/compression/compressed_string.h"
 #include "base/system/clock.h"
@@ -26,6 +27,8 @@ constexpr uint64_t kLoadSliceUs = 1000;
 // Of the limit. The gap keeps a value from being expanded and compressed in turn.
 constexpr size_t kMaxExpandedPercent = 3, kExpandsUpToPercent = 90, kUndoesExpansionsFromPercent = 95;
 static_assert(kExpandsUpToPercent + kMaxExpandedPercent < kUndoesExpansionsFromPercent);
+// Of the limit. Without the gap, a few writes could cause a scan of all keys, again and again.
+constexpr size_t kBeginsDeferringBelowPercent = 70, kDefersUpToPercent = 80;
 // Expansions are undone, to make way for others, when reads that found no room have decompressed so many
 // times the used memory. The pass then costs a fraction of what those reads did.
 constexpr size_t kRefusedBytesPerUsedByte = 16;
@@ -36,6 +39,8 @@ constexpr size_t kGrowthPerReviewPercent = 12;
 // The savings that are worth a pass while more data will come, and at the end of a load.
 constexpr size_t kInterimGainPercent = 10, kFinalGainPercent = 4;
 constexpr size_t kMinUnreviewedBytes = size_t{1} << 20;
+
+bool has_compressible_size(size_t size) { return size >= kMinCompressedSize && size <= kMaxCompressedSize; }
 
 size_t buffer_entry_bytes(size_t key_size) { return mem_good_size(sizeof(Entry) + sizeof(void*) + key_size); }
 
@@ -64,8 +69,7 @@ void continue_pass(const Keyspace& ks, Database& db, uint64_t slice_us) {
 
 bool may_compress(Slice value) {
   // A HyperLogLog would be expanded by its next use.
-  if (value.size < kMinCompressedSize || value.size > kMaxCompressedSize || value.view().starts_with("HYLL"))
-    return false;
+  if (!has_compressible_size(value.size) || value.view().starts_with("HYLL")) return false;
   std::bitset<256> seen;
   for (const char c : value.view().substr((value.size - kProbedBytes) / 2, kProbedBytes))
     seen[static_cast<uint8_t>(c)] = true;
@@ -89,17 +93,51 @@ bool ValueCompression::is_eligible(Slice key, Slice value) const {
          Entry::string_encoding(value.size, key.size, false) == Encoding::kRaw;
 }
 
+bool ValueCompression::defer(Database& db, size_t size) {
+  if (limits_.maxmemory == 0 || is_forced_ || is_catching_up_ || &db != &served_.db(db.id())) return false;
+  const size_t percent = deferred_bytes_ > 0 ? kDefersUpToPercent : kBeginsDeferringBelowPercent;
+  if (used_memory() + size > growth_limit(limits_) / 100 * percent) return false;
+  deferred_bytes_ += size;
+  if (size <= kMaxSizeWithDictionary) db.dictionary.deferred_bytes += size;
+  return true;
+}
+
+bool ValueCompression::must_catch_up() const {
+  return is_catching_up_ ||
+         (deferred_bytes_ > 0 &&
+          (limits_.maxmemory == 0 || used_memory() > growth_limit(limits_) / 100 * kDefersUpToPercent));
+}
+
+void ValueCompression::catch_up(uint64_t slice_us) {
+  // A key may have been moved or copied to a database that has deferred nothing.
+  for (int i = 0; !is_catching_up_ && i < served_.databases(); i++) {
+    Database& db = served_.db(i);
+    if (db.all_keys() == 0) continue;
+    DatabaseDictionary& dictionary = db.dictionary;
+    count_written(dictionary, std::exchange(dictionary.deferred_bytes, 0));
+    if (dictionary.encoder == nullptr && dictionary.bytes_until_attempt == 0) dictionary.is_review_due = true;
+    begin_pass(db, Recompression::kPlain);
+  }
+  is_catching_up_ = continue_work(served_, kInterimGainPercent,
+                                  std::clamp(slice_us, kMinRecompressionSliceUs, kMaxRecompressionSliceUs));
+  if (!is_catching_up_) deferred_bytes_ = 0;
+}
+
+void ValueCompression::count_written(DatabaseDictionary& dictionary, size_t bytes) {
+  if (!uses_dictionaries_) return;
+  dictionary.unreviewed_bytes += bytes;
+  size_t& left = dictionary.bytes_until_attempt;
+  if (is_forced_) left = std::min(left, kForcedBytesBetweenAttempts);
+  if (left > 0 && left <= bytes) due_us_ = 0;
+  left -= std::min(left, bytes);
+}
+
 Entry* ValueCompression::make_entry(Database& db, Slice key, Slice value, int64_t expire_ms) {
+  if (has_compressible_size(value.size) && defer(db, value.size)) return nullptr;
   if (!is_eligible(key, value)) return nullptr;
   DCHECK(value.size <= kMaxCompressedSize);
   const DictionaryEncoder* const encoder = encoder_for(value.size, db.dictionary.encoder.get());
-  if (uses_dictionaries_ && value.size <= kMaxSizeWithDictionary) {
-    db.dictionary.unreviewed_bytes += value.size;
-    size_t& left = db.dictionary.bytes_until_attempt;
-    if (is_forced_) left = std::min(left, kForcedBytesBetweenAttempts);
-    if (left > 0 && left <= value.size) due_us_ = 0;
-    left -= std::min(left, value.size);
-  }
+  if (value.size <= kMaxSizeWithDictionary) count_written(db.dictionary, value.size);
   const Slice frame = compress_to_frame(value, encoder);
   if (!is_forced_ && bytes_saved_by(frame, key.size, value.size) == 0) return nullptr;
   DCHECK(encoder == nullptr || (uses_dictionaries_ && value.size <= kMaxSizeWithDictionary));
@@ -159,6 +197,10 @@ void ValueCompression::begin_relief(Keyspace& ks) {
 
 bool ValueCompression::run(Keyspace& ks, uint64_t now_us, uint64_t clients_us) {
   if (!wants_time(now_us)) return false;
+  if (must_catch_up()) {
+    catch_up(clients_us);
+    return true;
+  }
   if (is_memory_short()) begin_relief(ks);
   uint64_t earliest_us = UINT64_MAX;
   for (int i = 0; i < ks.databases(); i++) {
@@ -189,6 +231,10 @@ bool ValueCompression::run(Keyspace& ks, uint64_t now_us, uint64_t clients_us) {
 // A file lists the slots in turn, and each may hold another kind of values. So a dictionary that is made
 // early can be useless for the rest.
 bool ValueCompression::run_in_load(Keyspace& ks, Database& db) {
+  if (must_catch_up()) {
+    catch_up(kLoadSliceUs);
+    return true;
+  }
   if (!uses_dictionaries_) return false;
   if (db.dictionary.bytes_until_attempt == 0 && attempt_dictionary(db, Recompression::kAll))
     has_load_work_ = true;
@@ -209,16 +255,23 @@ bool ValueCompression::finish_load(Keyspace& ks) {
   return false;
 }
 
-bool ValueCompression::continue_load_work(Keyspace& ks, size_t min_percent) {
-  has_load_work_ = true;
+bool ValueCompression::continue_work(Keyspace& ks, size_t min_percent, uint64_t slice_us) const {
   for (int i = 0; i < ks.databases(); i++) {
     Database& db = ks.db(i);
     if (!db.dictionary.recompression && !db.dictionary.is_review_due) continue;
-    db.dictionary.recompression ? continue_pass(ks, db, kLoadSliceUs) : review(db, min_percent);
+    // Without a dictionary, the pass would have to be repeated after the review.
+    const bool reviews =
+        db.dictionary.is_review_due && (!db.dictionary.recompression || db.dictionary.encoder == nullptr);
+    reviews ? review(db, min_percent) : continue_pass(ks, db, slice_us);
     return true;
   }
-  reviewed_at_ = used_memory();
-  return has_load_work_ = false;
+  return false;
+}
+
+bool ValueCompression::continue_load_work(Keyspace& ks, size_t min_percent) {
+  has_load_work_ = continue_work(ks, min_percent, kLoadSliceUs);
+  if (!has_load_work_) reviewed_at_ = used_memory();
+  return has_load_work_;
 }
 
 void ValueCompression::request_reviews(Keyspace& ks) const {

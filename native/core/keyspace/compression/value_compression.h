@@ -6,6 +6,8 @@
 //     kMaxSizeWithDictionary.
 //   - A database has at most one pass (recompression.h) at a time.
 //   - A read makes a string plain only below a level of memory, and above a higher one that is undone.
+//   - Likewise, compression is deferred only well below maxmemory, and catches up before a key is evicted or
+//     a write refused for memory.
 #pragma once
 
 #include <cstdint>
@@ -37,9 +39,10 @@ class ValueCompression {
   };
 
   // check_compression() must have passed. `is_forced` is for tests: every raw string is compressed, whatever
-  // that saves, and dictionaries keep changing.
-  ValueCompression(bool uses_dictionaries, bool is_forced, const Limits& limits)
-      : uses_dictionaries_(uses_dictionaries), is_forced_(is_forced), limits_(limits) {}
+  // that saves, and dictionaries keep changing. Only the strings of `served` are deferred, not those of a
+  // load beside it.
+  ValueCompression(Keyspace* served, bool uses_dictionaries, bool is_forced, const Limits& limits)
+      : served_(*served), uses_dictionaries_(uses_dictionaries), is_forced_(is_forced), limits_(limits) {}
 
   // Returns nullptr if the value stays plain.
   Entry* make_entry(Database& db, Slice key, Slice value, int64_t expire_ms);
@@ -48,10 +51,19 @@ class ValueCompression {
   // For a read of a small part of a compressed string: makes it plain, for as long as memory is plentiful.
   [[gnu::noinline]] void expand_if_room(const Entry& e);
 
+  // The strings that were stored plain because memory was plentiful, including those since deleted.
+  [[nodiscard]] size_t deferred_bytes() const { return deferred_bytes_; }
+  // Whether such strings may remain.
+  [[nodiscard]] bool is_behind() const { return deferred_bytes_ > 0; }
+  // Compresses them for one slice. No command may be running.
+  void catch_up(uint64_t slice_us);
+
   // Between turns, in the last of which clients took `clients_us`: makes one attempt at a dictionary, or
   // recompresses for one slice, if that is due. Returns true if there is more to do.
   bool run(Keyspace& ks, uint64_t now_us, uint64_t clients_us);
-  [[nodiscard]] bool wants_time(uint64_t now_us) const { return now_us >= due_us_ || is_memory_short(); }
+  [[nodiscard]] bool wants_time(uint64_t now_us) const {
+    return now_us >= due_us_ || is_memory_short() || must_catch_up();
+  }
   // The same between the keys or commands of a load, which does not wait for the clock. `db` is being filled.
   // Returns true if it has taken a slice.
   bool run_in_load(Keyspace& ks, Database& db);
@@ -65,6 +77,11 @@ class ValueCompression {
 
  private:
   [[nodiscard]] bool is_eligible(Slice key, Slice value) const;
+  // Whether the string stays plain for now. If so, it is counted.
+  bool defer(Database& db, size_t size);
+  [[nodiscard]] bool must_catch_up() const;
+  // Counts bytes towards the database's next dictionary.
+  void count_written(DatabaseDictionary& dictionary, size_t bytes);
   [[nodiscard]] uint64_t attempt_due_us(const DatabaseDictionary& dictionary) const;
   [[nodiscard]] bool has_room_for_another_dictionary() const;
   [[nodiscard]] bool may_keep_old_dictionaries() const;
@@ -74,6 +91,7 @@ class ValueCompression {
   void review(Database& db, size_t min_percent) const;
   void request_reviews(Keyspace& ks) const;
   // Does one review, or one slice of a pass. Returns false if no database has such work.
+  bool continue_work(Keyspace& ks, size_t min_percent, uint64_t slice_us) const;
   bool continue_load_work(Keyspace& ks, size_t min_percent);
   [[nodiscard]] size_t limit() const { return data_limit(limits_.maxmemory, limits_.system_memory); }
   [[nodiscard]] bool is_memory_short() const {
@@ -81,6 +99,7 @@ class ValueCompression {
   }
   void begin_relief(Keyspace& ks);
 
+  Keyspace& served_;
   const bool uses_dictionaries_, is_forced_;
   const Limits limits_;
   uint64_t due_us_ = UINT64_MAX;  // no database has work before then
@@ -90,6 +109,8 @@ class ValueCompression {
   // again. Above the second, a replica compresses all that it can.
   size_t reads_level_ = SIZE_MAX, replica_level_ = SIZE_MAX;
   bool is_relieving_ = false;  // from begin_relief() until run() finds no work
+  size_t deferred_bytes_ = 0;  // until the pass for them has ended
+  bool is_catching_up_ = false;
   // The lowest used_memory since a replica's last passes, and since a load's last reviews.
   size_t left_by_passes_ = 0, reviewed_at_ = 0;
   bool has_load_work_ = false;
