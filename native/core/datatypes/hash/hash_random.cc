@@ -97,6 +97,15 @@ std::vector<PackedHash::Pos> live_records(const Call& call, const PackedHashView
   return live;
 }
 
+// One of those, or end().
+PackedHash::Pos random_record(const Call& call, const PackedHashView& hash) {
+  PackedHash::Pos at = hash.begin();
+  for (size_t skipped = call.core.rng.below(hash.size()); skipped > 0; skipped--) at = hash.next(at);
+  if (!call.ks().field_clock().hides(hash.deadline(at))) return at;
+  const std::vector<PackedHash::Pos> live = live_records(call, hash);
+  return live.empty() ? hash.end() : live[call.core.rng.below(live.size())];
+}
+
 void emit_at(const PackedHashView& hash, PackedHash::Pos at, FieldReply* out) {
   char tmp[kInt64Chars + 1];
   PackedHash::Record record;
@@ -136,8 +145,8 @@ void emit_from_packed(const Call& call, const PackedHashView& hash, size_t count
 // The same for a hashtable. Emits fewer if too many fields have expired.
 void emit_from_dict(const Call& call, CollectionView c, size_t count, size_t size, FieldReply* out) {
   FieldSampler sampler(call, c, true);
-  // For more than a third of the fields one pass is cheaper than sampling.
-  if (count * 3 > size) sampler.list_fields();
+  // For more than an eighth of the fields one pass is cheaper than sampling.
+  if (count * 8 > size) sampler.list_fields();
   for (; count > 0; count--) {
     const HashField* f = sampler.next();
     if (f == nullptr) return;
@@ -177,11 +186,11 @@ void random_one(const Call& call) {
     return;
   }
   const PackedHashView hash(c.data);
-  const std::vector<PackedHash::Pos> live = live_records(call, hash);
-  if (live.empty()) return reply.null();
+  const PackedHash::Pos at = random_record(call, hash);
+  if (at == hash.end()) return reply.null();
   char tmp[kInt64Chars + 1];
   PackedHash::Record record;
-  hash.read(live[call.core.rng.below(live.size())], &record);
+  hash.read(at, &record);
   reply.bulk(record.name.str(tmp));
 }
 
