@@ -75,7 +75,7 @@ Entry* KeyWriter::take() {
   return e;
 }
 
-void KeyWriter::store_collection() {
+[[gnu::always_inline]] inline void KeyWriter::store_collection() {
   if ((pending_ & kStore) == 0) return;
   pending_ &= ~kStore;
   entry_->set_collection(collection_);
