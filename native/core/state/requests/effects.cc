@@ -15,13 +15,14 @@ constexpr size_t kKeptEffectSlots = 64;
 
 }  // namespace
 
-[[gnu::flatten]] Propagation::Item::Item(std::span<const Slice> argv, int db) {
+[[gnu::flatten]] Propagation::Item::Item(std::span<const Slice> argv, int db, size_t borrowed) {
   size_t bytes = sizeof(Header) + argv.size_bytes();
-  for (const Slice& s : argv) bytes += s.size;
+  for (const Slice& s : argv.subspan(borrowed)) bytes += s.size;
   header_ = new (::operator new(bytes)) Header{static_cast<uint32_t>(argv.size()), db};
   auto* copy = reinterpret_cast<Slice*>(header_ + 1);
   char* text = reinterpret_cast<char*>(copy + argv.size());
-  for (const Slice s : argv) {
+  for (const Slice s : argv.first(borrowed)) new (copy++) Slice(s);
+  for (const Slice s : argv.subspan(borrowed)) {
     new (copy++) Slice(text, s.size);
     copy_short(text, s.data, s.size);
     text += s.size;

@@ -24,7 +24,8 @@ class Propagation {
   class Item {
    public:
     Item() = default;
-    Item(std::span<const Slice> argv, int db);
+    // The bytes of the first `borrowed` arguments are not copied.
+    Item(std::span<const Slice> argv, int db, size_t borrowed = 0);
     Item(Item&& other) noexcept : header_(std::exchange(other.header_, nullptr)) {}
     Item& operator=(Item&& other) noexcept {
       std::swap(header_, other.header_);
@@ -58,6 +59,8 @@ class Propagation {
   // Replaces the command.
   void rewrite(std::span<const Slice> argv);
   void rewrite(std::initializer_list<Slice> argv) { rewrite(std::span(argv.begin(), argv.size())); }
+  // The same without copying the first `borrowed` arguments, which are literals or belong to the request.
+  void rewrite(std::initializer_list<Slice> argv, size_t borrowed) { replacement_ = Item(argv, -1, borrowed); }
   // Adds a command to propagate after this one.
   void also(std::span<const Slice> argv);
   void also(std::initializer_list<Slice> argv) { also(std::span(argv.begin(), argv.size())); }
