@@ -1,6 +1,6 @@
 // Prefetches the cache line at p.
 //
-// Avoids __builtin_prefetch: gcc 12 treats a function that only prefetches as pure, and silently drops calls
+// Avoids __builtin_prefetch: GCC may treat a function that only prefetches as pure, and silently drop calls
 // to it that were not inlined. An asm statement is kept.
 #pragma once
 

@@ -44,7 +44,9 @@ size_t evictable_bytes(const Call& call) {
 // The most that deferred compression can free.
 size_t compressible_bytes(const Call& call) {
   const auto& compression = call.core.compression;
-  return compression == nullptr ? 0 : std::min(compression->deferred_bytes(), call.execution.memory_at_start);
+  return compression == nullptr || !compression->promises_room()
+             ? 0
+             : std::min(compression->deferred_bytes(), call.execution.memory_at_start);
 }
 
 size_t memory_ceiling(const Call& call) {

@@ -93,6 +93,10 @@ void declare_move(KeyWriter& source, const char* source_event, KeyWriter& target
   target.add_event(kNotifyGeneric, target_event);
 }
 
+void store_moved(const Call& call, Database& db, KeyWriter& target, Entry* e) {
+  target.set(call.core.compression == nullptr ? e : call.core.compression->compress_moved(db, e));
+}
+
 // Returns the type of the key if it has moved.
 std::optional<Type> move_to_new_name(Call& call, bool only_if_new) {
   KeyWriter source = write_key(call, 1);
@@ -112,7 +116,7 @@ std::optional<Type> move_to_new_name(Call& call, bool only_if_new) {
     target.remove(call.ks().lazyfree_server_del);
   }
   Entry* shell = source.take();
-  target.set(shell->rebuild(target.name(), shell->expire_ms()));
+  store_moved(call, call.db(), target, shell->rebuild(target.name(), shell->expire_ms()));
   Entry::free_shell(shell);
   declare_move(source, "rename_from", target, "rename_to");
   return done(true);
@@ -148,7 +152,7 @@ void move_command(Call& call) {
     call.propagation().rewrite({"MOVE", k.key, call.arg(2)});
   }
   if (target.exists()) target.remove(ks.lazyfree_server_del);
-  target.set(source.take());
+  store_moved(call, to, target, source.take());
   declare_move(source, "move_from", target, "move_to");
   call.reply().integer(1);
 }

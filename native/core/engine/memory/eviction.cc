@@ -269,7 +269,7 @@ EvictResult Eviction::reduce(size_t over, Budget budget) {
   if (over == 0) return note(EvictResult::kOk);
   const Settings& settings = core_.settings;
   if (std::exchange(backlog_rule_, settings.eviction) != settings.eviction) backlog_ = {};
-  if (core_.compression != nullptr && core_.compression->is_behind()) return compress_first(over, budget);
+  if (core_.compression != nullptr && core_.compression->promises_room()) return compress_first(over, budget);
   if (settings.eviction.order == EvictionOrder::kNone || (ks.import_mode && !core_.is_replica())) {
     backlog_ = {};
     return note(EvictResult::kFail);
@@ -300,7 +300,7 @@ EvictResult Eviction::compress_first(size_t over, Budget budget) {
   const uint64_t until_us = run_deadline_us(budget.at_least_us);
   do {
     core_.compression->catch_up(0);
-    if (!core_.compression->is_behind() || excess() == 0) {
+    if (!core_.compression->promises_room() || excess() == 0) {
       backlog_ = {};
       return reduce(excess(), budget);
     }

@@ -29,6 +29,8 @@ constexpr size_t kMaxExpandedPercent = 3, kExpandsUpToPercent = 90, kUndoesExpan
 static_assert(kExpandsUpToPercent + kMaxExpandedPercent < kUndoesExpansionsFromPercent);
 // Of the limit. Without the gap, a few writes could cause a scan of all keys, again and again.
 constexpr size_t kBeginsDeferringBelowPercent = 70, kDefersUpToPercent = 80;
+// Writers do not wait for a pass that frees less than this, for longer than that.
+constexpr uint64_t kLeastFreedBytesPerUs = 4, kMaxFruitlessUs = 50'000;
 // Expansions are undone, to make way for others, when reads that found no room have decompressed so many
 // times the used memory. The pass then costs a fraction of what those reads did.
 constexpr size_t kRefusedBytesPerUsedByte = 16;
@@ -118,9 +120,26 @@ void ValueCompression::catch_up(uint64_t slice_us) {
     if (dictionary.encoder == nullptr && dictionary.bytes_until_attempt == 0) dictionary.is_review_due = true;
     begin_pass(db, Recompression::kPlain);
   }
+  const size_t used_before = used_memory();
+  const uint64_t began_us = mono_us();
   is_catching_up_ = continue_work(served_, kInterimGainPercent,
                                   std::clamp(slice_us, kMinRecompressionSliceUs, kMaxRecompressionSliceUs));
-  if (!is_catching_up_) deferred_bytes_ = 0;
+  const size_t used = used_memory();
+  // A review frees nothing itself, and may take long.
+  fruitless_us_ =
+      std::min(fruitless_us_ + std::min(mono_us() - began_us, kMaxRecompressionSliceUs), kMaxFruitlessUs);
+  fruitless_us_ -=
+      std::min(fruitless_us_, (used_before - std::min(used_before, used)) / kLeastFreedBytesPerUs);
+  if (!is_catching_up_) deferred_bytes_ = fruitless_us_ = 0;
+}
+
+bool ValueCompression::promises_room() const {
+  // The margin keeps a few freed bytes from stopping the writers again.
+  return is_behind() && fruitless_us_ < kMaxFruitlessUs - kMaxRecompressionSliceUs;
+}
+
+Entry* ValueCompression::compress_moved(Database& db, Entry* e) {
+  return is_catching_up_ && e->type() == Type::kString && !e->is_compressed() ? compress(db, e) : e;
 }
 
 void ValueCompression::count_written(DatabaseDictionary& dictionary, size_t bytes) {

@@ -6,8 +6,8 @@
 //     kMaxSizeWithDictionary.
 //   - A database has at most one pass (recompression.h) at a time.
 //   - A read makes a string plain only below a level of memory, and above a higher one that is undone.
-//   - Likewise, compression is deferred only well below maxmemory, and catches up before a key is evicted or
-//     a write refused for memory.
+//   - Likewise, compression is deferred only well below maxmemory. While catching up frees memory, no key is
+//     evicted and no write refused.
 #pragma once
 
 #include <cstdint>
@@ -55,7 +55,12 @@ class ValueCompression {
   [[nodiscard]] size_t deferred_bytes() const { return deferred_bytes_; }
   // Whether such strings may remain.
   [[nodiscard]] bool is_behind() const { return deferred_bytes_ > 0; }
-  // Compresses them for one slice. No command may be running.
+  // Whether writes should wait for them, instead of evicting or failing. False while the pass frees too
+  // little.
+  [[nodiscard]] bool promises_room() const;
+  // Like compress(), for an entry that moves to another key or database, where a running pass may miss it.
+  Entry* compress_moved(Database& db, Entry* e);
+  // Compresses deferred strings for one slice. No command may be running.
   void catch_up(uint64_t slice_us);
 
   // Between turns, in the last of which clients took `clients_us`: makes one attempt at a dictionary, or
@@ -111,6 +116,7 @@ class ValueCompression {
   bool is_relieving_ = false;  // from begin_relief() until run() finds no work
   size_t deferred_bytes_ = 0;  // until the pass for them has ended
   bool is_catching_up_ = false;
+  uint64_t fruitless_us_ = 0;  // of that pass, less what its savings make up for
   // The lowest used_memory since a replica's last passes, and since a load's last reviews.
   size_t left_by_passes_ = 0, reviewed_at_ = 0;
   bool has_load_work_ = false;

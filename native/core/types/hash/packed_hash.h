@@ -167,6 +167,8 @@ class PackedHashView {
     return shares_names() ? part : skip(p_, part);
   }
   [[nodiscard, gnu::always_inline]] Pos after_record(Pos at) const {
+    if (shares_names() && p_[at.record] < kText16)
+      return {skip(p_, at.record), skip(names()->data(), at.name)};
     return {skip(p_, value_at(at)), shares_names() ? skip(names()->data(), at.name) : 0};
   }
   // The first present field from `at` on, or end().
