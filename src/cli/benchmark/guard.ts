@@ -14,6 +14,9 @@ const SPARE_CLIENTS = 5;
 const KEY_BYTES = 160;
 /** The buffers of an idle connection. */
 const CLIENT_BYTES = 48 << 10;
+/** Unsent output for replicas and for subscribers, well below the default limits at which they are disconnected. */
+const MAX_REPLICA_BYTES = 16 << 20;
+const MAX_SUBSCRIBER_BYTES = 8 << 20;
 
 /** What is still to come. */
 export interface Demand {
@@ -29,11 +32,18 @@ interface Limit {
 
 const figure = (info: Fields, name: string): number => Number(info[name] ?? 0);
 
-function limitsOf({ info: before, db }: Primary, info: Fields, plan: Plan, demand: Demand): Limit[] {
+const buffersOf = (clients: number, plan: Plan): number =>
+  clients * (CLIENT_BYTES + 2 * Math.max(...plan.pipeline) * (KEY_BYTES + plan.valueSize));
+
+function limitsOf(
+  { info: before, db, clientMemory }: Primary,
+  info: Fields,
+  plan: Plan,
+  demand: Demand,
+): Limit[] {
   // Allocators round a size up by at most a quarter, and buffers double as they grow.
   const data = demand.keys * (KEY_BYTES + 1.25 * plan.valueSize);
-  const buffers =
-    demand.clients * (CLIENT_BYTES + 2 * Math.max(...plan.pipeline) * (KEY_BYTES + plan.valueSize));
+  const buffers = buffersOf(demand.clients, plan);
   const backlog =
     info.repl_backlog_active === '1'
       ? Math.max(0, figure(info, 'repl_backlog_size') - figure(info, 'mem_replication_backlog'))
@@ -51,6 +61,12 @@ function limitsOf({ info: before, db }: Primary, info: Fields, plan: Plan, deman
       name: '90% of its maxmemory',
       free: FULLEST * figure(info, 'maxmemory') - countedMemory(info),
       needed,
+    });
+  if (clientMemory > 0)
+    limits.push({
+      name: '90% of its maxmemory-clients',
+      free: FULLEST * clientMemory - figure(info, 'mem_clients_normal'),
+      needed: buffers,
     });
   const halfway = (figure(info, 'total_system_memory') + figure(before, 'used_memory')) / 2;
   if (figure(info, 'total_system_memory') > 0)
@@ -70,6 +86,12 @@ export function dangerOf(primary: Primary, info: Fields, plan: Plan, demand: Dem
   if (growth('evicted_keys') > 0) return `it has evicted ${counted(growth('evicted_keys'), 'key')}.`;
   if (growth('evicted_clients') > 0) return `it has evicted ${counted(growth('evicted_clients'), 'client')}.`;
   if (growth('connected_slaves') < 0) return 'it has lost a replica.';
+  if (growth('client_output_buffer_limit_disconnections') > 0)
+    return 'it has closed a client that was behind.';
+  if (figure(info, 'mem_clients_slaves') > MAX_REPLICA_BYTES)
+    return 'its replicas cannot keep up. Lower --pipeline or --value-size, or measure --commands get.';
+  if (growth('mem_clients_normal') > buffersOf(plan.clients, plan) + MAX_SUBSCRIBER_BYTES)
+    return 'its other clients cannot keep up, such as subscribers to its events.';
   const freeClients = Number(info.maxclients ?? Infinity) - figure(info, 'connected_clients') - SPARE_CLIENTS;
   if (demand.clients > Math.max(0, freeClients))
     return `its maxclients leaves room for ${counted(Math.max(0, freeClients), 'client')}. Lower --clients.`;

@@ -14,7 +14,9 @@ import type { Target } from './target.js';
 
 /** How often the servers are checked under load. */
 const WATCH_MS = 100;
-/** The longest wait for a save or an AOF rewrite after a round. */
+/** With replicas, whose buffers grow as fast as the load writes. */
+const REPLICATED_WATCH_MS = 20;
+/** The longest wait for a save, an AOF rewrite or the replicas after a round. */
 const SETTLE_MS = 10_000;
 const WARMUP_SHARE = 0.1;
 const CPU_FIELDS = ['used_cpu_sys', 'used_cpu_user', 'used_cpu_sys_children', 'used_cpu_user_children'];
@@ -25,8 +27,10 @@ const cpuSeconds = (info: Fields): number =>
   CPU_FIELDS.reduce((sum, name) => sum + Number(info[name] ?? 0), 0);
 const dataMemory = (info: Fields): number =>
   countedMemory(info) - Number(info.mem_clients_normal ?? 0) - Number(info.mem_replication_backlog ?? 0);
-const isSaving = (info: Fields): boolean =>
-  info.rdb_bgsave_in_progress === '1' || info.aof_rewrite_in_progress === '1';
+const isBusy = (info: Fields): boolean =>
+  Number(info.mem_clients_slaves) > 1 << 20 ||
+  info.rdb_bgsave_in_progress === '1' ||
+  info.aof_rewrite_in_progress === '1';
 /** Null if the server does not report the figure, or if it has not grown. */
 const measured = (value: number): number | null => (value > 0 ? value : null);
 
@@ -155,9 +159,10 @@ export class Side {
     const load = addon.startLoad(threads);
     const stop = (): void => addon.stopLoad(load);
     this.signal.addEventListener('abort', stop);
+    const isReplicated = this.target.primaries.some(({ info }) => Number(info.connected_slaves) > 0);
     try {
       while (true) {
-        await sleep(WATCH_MS, null, { signal: this.signal });
+        await sleep(isReplicated ? REPLICATED_WATCH_MS : WATCH_MS, null, { signal: this.signal });
         const outcome = addon.loadOutcome(load);
         if (outcome !== undefined) return outcome;
         await this.#watch();
@@ -179,7 +184,7 @@ export class Side {
     const deadline = monotonicMs() + SETTLE_MS;
     while (true) {
       const infos = await this.#watch();
-      if (!infos.some(isSaving) || monotonicMs() > deadline) return infos;
+      if (!infos.some(isBusy) || monotonicMs() > deadline) return infos;
       await sleep(WATCH_MS, null, { signal: this.signal });
     }
   }

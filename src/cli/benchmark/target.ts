@@ -16,6 +16,8 @@ export interface Primary {
   readonly info: Fields;
   /** The database that gets the keys. Undefined if the server does not tell. */
   readonly db: number | undefined;
+  /** maxmemory-clients in bytes. 0 if there is none, or the server does not tell. */
+  readonly clientMemory: number;
 }
 
 export interface Target {
@@ -43,6 +45,12 @@ export async function withoutNeedlessPassword(location: Location): Promise<Locat
   return location.access.password === null || (await needsPassword(anonymous)) ? location : anonymous;
 }
 
+async function clientMemoryOf(node: Node, info: Fields): Promise<number> {
+  const reply = await (await node.connect()).request(['CONFIG', 'GET', 'maxmemory-clients']);
+  const text = Array.isArray(reply) ? String(reply[1] ?? 0) : '0';
+  return Number.parseInt(text, 10) * (text.endsWith('%') ? Number(info.maxmemory ?? 0) / 100 : 1);
+}
+
 async function describePrimary(node: Node, slots: readonly number[]): Promise<Primary> {
   const info = await node.info();
   requireDataServer(node.name, info);
@@ -59,6 +67,7 @@ async function describePrimary(node: Node, slots: readonly number[]): Promise<Pr
     slots,
     info,
     db: node.location.db ?? (client.db === undefined ? undefined : Number(client.db)),
+    clientMemory: await clientMemoryOf(node, info),
   };
 }
 
@@ -99,9 +108,13 @@ export async function requireEmpty({ node, info }: Primary): Promise<void> {
   // Some servers leave the keyspace out of INFO.
   const size = await (await node.connect()).request(['DBSIZE']);
   const keys = Math.max(keyCount(info), typeof size === 'number' ? size : 0);
-  if (keys === 0 && !hidesDatabases(info)) return;
+  const hasListeners = ['pubsub_channels', 'pubsub_patterns', 'tracking_clients'].some(
+    (name) => Number(info[name]) > 0,
+  );
+  if (keys === 0 && !hidesDatabases(info) && !hasListeners) return;
+  const others = hasListeners ? 'subscribers or tracking clients' : "keys in other users' databases";
   throw new NodeError(
     node.name,
-    `it has ${keys > 0 ? counted(keys, 'key') : "keys in other users' databases"}, and a benchmark slows its clients. To load it anyway, give --allow-data.`,
+    `it has ${keys > 0 ? counted(keys, 'key') : others}, and a benchmark slows its clients. To load it anyway, give --allow-data.`,
   );
 }

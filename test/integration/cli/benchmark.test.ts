@@ -227,3 +227,28 @@ test('loads every primary of a cluster, and follows its keys when slots move', a
   expect(await failure(process)).toContain('Try again when no slots move');
   expect(await sizes()).toEqual([0, 0]);
 });
+
+test('refuses a server with subscribers, and a load that would evict clients', async () => {
+  const { address, client } = await startServer(
+    'Kvasir',
+    '--maxmemory',
+    '100mb',
+    '--maxmemory-clients',
+    '2%',
+  );
+  expect(await failure(start([address, '--clients', 100]))).toContain('its maxmemory-clients');
+  await client.send('PSUBSCRIBE', '*');
+  expect(await failure(start([address]))).toContain('it has subscribers');
+});
+
+test('stops before a replica that is behind is disconnected', async () => {
+  const { address, port, client } = await startServer('Kvasir', '--repl-diskless-sync-delay', '0');
+  const replica = await startServer('Kvasir', '--replicaof', '127.0.0.1', `${port}`);
+  await expect.poll(async () => (await info(client)).slave0, { timeout: WAIT_MS }).toContain('online');
+  const pid = Number((await info(replica.client)).process_id);
+  process.kill(pid, 'SIGSTOP');
+  onTestFinished(() => void process.kill(pid, 'SIGCONT'));
+  const load = start([address, ...ENDLESS, '--commands', 'set', '--value-size', 4096]);
+  expect(await failure(load)).toContain('its replicas cannot keep up');
+  expect(await info(client)).toMatchObject({ connected_slaves: '1', sync_full: '1' });
+});

@@ -68,6 +68,16 @@ describe.skipIf(!CAN_COMPRESS).each(['yes', 'dictionary'])('value-compression %s
     await expect.poll(() => client.send('SET', 'k', 'v')).toEqual(expect.any(RespError));
   });
 
+  test('compresses the strings that move while it catches up', async () => {
+    const { client, count } = await startFilled(setting);
+    await client.send('CONFIG', 'SET', 'maxmemory', 0.8 * LIMIT);
+    const moves = Array.from({ length: count }, (_, i) =>
+      i % 2 ? ['MOVE', `{b}${i}`, 1] : ['RENAME', `{b}${i}`, i],
+    );
+    await client.pipeline(moves);
+    await expect.poll(() => figure(client, 'compressed_strings')).toBe(count);
+  });
+
   test('loads plain what fits, and compresses once maxmemory is gone', async () => {
     const { client, count } = await startFilled(setting);
     await client.send('DEBUG', 'RELOAD');
@@ -75,6 +85,30 @@ describe.skipIf(!CAN_COMPRESS).each(['yes', 'dictionary'])('value-compression %s
     await client.send('CONFIG', 'SET', 'maxmemory', 0);
     await expect.poll(() => figure(client, 'compressed_strings')).toBe(count);
   });
+});
+
+test.skipIf(!CAN_COMPRESS)('eviction does not wait for a pass that frees nothing', async () => {
+  const { client } = await startCompressing('yes', '--maxmemory', '1gb', '--maxmemory-policy', 'allkeys-lru');
+  for (let batch = 0; batch < 200; batch++) {
+    const tokens = Array.from({ length: 1000 }, (_, i) => [
+      `${batch}:${i}`,
+      randomBytes(120).toString('base64'),
+    ]);
+    await client.send('MSET', ...tokens.flat());
+  }
+  // The pass reaches database 1 last.
+  await client.pipeline([
+    ['SELECT', 1],
+    ...Array.from({ length: 100 }, (_, i) => ['SET', i, generatedRecord(i)]),
+  ]);
+  await client.send('CONFIG', 'SET', 'maxmemory', (await figure(client, 'used_memory')) - MB);
+  const compressedAtFirstEviction = async () => {
+    for (;;) {
+      const info = String(await client.send('INFO', 'stats', 'compression'));
+      if (!info.includes('evicted_keys:0')) return Number(/compressed_strings:(\d+)/.exec(info)[1]);
+    }
+  };
+  expect(await compressedAtFirstEviction()).toBe(0);
 });
 
 test.skipIf(!CAN_COMPRESS)(

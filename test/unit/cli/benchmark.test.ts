@@ -76,6 +76,10 @@ test.each([
   [{ evicted_clients: 2 }, 'evicted 2 clients'],
   [{ connected_slaves: 0 }, 'lost a replica'],
   [{ maxclients: 10, connected_clients: 4 }, 'room for 1 client'],
+  [{ client_output_buffer_limit_disconnections: 1 }, 'closed a client'],
+  [{ mem_clients_slaves: 20 * MB }, 'replicas cannot keep up'],
+  [{ mem_clients_normal: 5 * MB }, null],
+  [{ mem_clients_normal: 9 * MB }, 'other clients cannot keep up'],
   [{ run_id: 'b' }, 'restarted'],
   [{ role: 'slave' }, 'no longer a primary'],
 ])('the danger after %j is %s', (change, danger) => {
