@@ -28,6 +28,9 @@ interface SweepRow {
 
 const ratio = ({ ours, theirs }: Cost): number => median(ours) / median(theirs);
 const isSlow = (cost: Cost): boolean => ratio(cost) > SLOW_RATIO;
+/** Below a microsecond, the servers' different ways of timing decide. */
+const isClearLoss = ({ ours, theirs }: Cost): boolean =>
+  median(theirs) >= 1 && verdictOf('lower', ours, theirs) === 'loss';
 const excess = ({ costs }: SweepRow): number =>
   Math.max(...costs.map(({ ours, theirs }) => median(ours) - median(theirs)));
 
@@ -80,7 +83,7 @@ export function sweepPage(settings: CostSettings, calls: number, rows: readonly 
     };
   });
   const listed = rows
-    .filter(({ costs }) => settings.only.length > 0 || costs.some(isSlow))
+    .filter(({ costs }) => settings.only.length > 0 || costs.some(isSlow) || costs.some(isClearLoss))
     .sort((a, b) => excess(b) - excess(a));
   return [
     '# The time inside each command',
@@ -89,7 +92,7 @@ export function sweepPage(settings: CostSettings, calls: number, rows: readonly 
       'and say little below 1 µs: Kvasir times a pipelined command from the end of the previous one, which includes its dispatch. ' +
       'The size counts keys, elements and string bytes.',
     markdownTable(summary),
-    `${VERDICT_LEGEND} A request is listed if a ratio is above ${SLOW_RATIO}, or if \`--only\` selects it. ` +
+    `${VERDICT_LEGEND} A request is listed if a ratio is above ${SLOW_RATIO}, if it loses where Valkey takes 1 µs or more, or if \`--only\` selects it. ` +
       'The largest excess comes first. Keys with `~` are restored before each call.',
     listed.length === 0 ? `No ratio is above ${SLOW_RATIO}.` : markdownTable(listed.map(sweepCells)),
     'Not measured:',
