@@ -163,8 +163,6 @@ async function run(
 
 /** @throws ToolError */
 export async function runBenchmark(servers: readonly string[], options: BenchmarkOptions): Promise<void> {
-  // As hideSecretArguments() does, but also for password@host without a scheme.
-  if (servers.some((text) => text.includes('@'))) process.title = 'kvasir benchmark';
   const plan = planOf(options);
   const locations = await locate(servers, options);
   const signal = watchSignals();

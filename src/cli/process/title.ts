@@ -1,9 +1,9 @@
 /** What `ps` shows to every user of the machine: the process's name, and none of the passwords among its arguments. */
 import { readFileSync, writeFileSync } from 'node:fs';
 
-/** Password options of the tools, ACL rules, and URLs with credentials. */
+/** Password options of the tools, ACL rules, and addresses with credentials, which need no scheme. */
 const SECRET_ARGUMENT =
-  /^-[a-z]*a|^--(?:source-|target-|(?:cluster-)?from-)?(?:pass|password|user)\b|:\/\/.*@|^auth2?$|^setuser$/is;
+  /^-[a-z]*a|^--(?:source-|target-|(?:cluster-)?from-)?(?:pass|password|user)\b|.@|^auth2?$|^setuser$/is;
 /** The sensitive parameters. Building their table would add a tenth to a run of `kvasir cli`, so a test compares this with it. */
 const SECRET_PARAMETER =
   /^(?:--)?(?:requirepass|(?:primary|master)(?:auth|user)|\w[\w-]*-pass(?:word)?|backup-to)(?![\w-])/i;
