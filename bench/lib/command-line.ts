@@ -35,7 +35,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --value-size N     default value size in bytes (64)
   --server-core N    CPU of the server (0)
   --load-core N      CPU of the load generator (1)
-  --tries N          for --migration: migrations per write rate (20)
+  --tries N          for --migration and --handover: migrations per write rate (20)
   --nodes N          the nodes of --scale and --processes, half of them replicas (2000 and 100)
   --trace FILE       for --misses: replay up to --keys requests of this file instead of generated loads; may be repeated
   --policy NAME      for --pressure: Kvasir's maxmemory-policy in the rows that evict (allkeys-lru)

@@ -79,7 +79,7 @@ function prepare(settings: Settings, flags: Flags, root: string): ModeSettings {
     spareCores: [...cores].filter((core) => core !== settings.serverCore && core !== settings.loadCore),
     only: flags.only === undefined ? [] : words(flags.only),
     folder: resolve(flags.results ?? join(root, 'bench', 'results')),
-    manualPage: flags.results === undefined ? join(root, 'docs/reference/benchmarks.md') : null,
+    writesManual: flags.results === undefined,
   };
 }
 

@@ -24,8 +24,8 @@ export interface ModeSettings extends Settings {
   folder: string;
   /** The root of the repository. */
   root: string;
-  /** The path of docs/reference/benchmarks.md, or null if --results sends the output elsewhere. */
-  manualPage: string | null;
+  /** False if --results sends the output elsewhere. */
+  writesManual: boolean;
 }
 
 /** Each mode has a flag too (modes/index.ts). */

@@ -19,15 +19,14 @@ import { embeddedBench } from './embedded/main.js';
 import { ROWS as EMBEDDED_ROWS } from './embedded/rows.js';
 import { featuresBench } from './features/main.js';
 import { fieldEventsBench } from './field-events.js';
+import { failoverBench } from './group/failover.js';
 import { groupBench } from './group/main.js';
 import { jsonBench } from './json.js';
 import { memoryBench } from './memory.js';
-import { migrationBench } from './migration/main.js';
-import { rebalanceBench } from './migration/rebalance.js';
+import { handoverBench, migrationBench } from './migration/main.js';
 import { missesBench } from './misses/main.js';
 import { DISTURBANCES, pressureBench } from './pressure/main.js';
 import { SMALL_HOST_ROWS } from './pressure/small-host/rows.js';
-import { redisLoadBench } from './redis-load.js';
 import { restBench } from './rest.js';
 import { durableScaleBench } from './scale/durable-cluster.js';
 import { gossipBench } from './scale/gossip.js';
@@ -72,12 +71,12 @@ export const MODES = {
   migration: {
     measures: 'slot migration under load',
     run: migrationBench,
-    seconds: (s) => 100 + s.rounds * 130 + s.tries * 55 + Math.min(s.tries, 5) * 60,
+    seconds: (s) => 100 + s.rounds * 130 + s.tries * 43 + Math.min(s.tries, 5) * 60,
   },
-  rebalance: {
-    measures: 'valkey-cli --cluster rebalance on 20 nodes',
-    run: rebalanceBench,
-    seconds: (s) => 20 + s.rounds * 10,
+  handover: {
+    measures: "the writers' longest pause while a million keys move",
+    run: handoverBench,
+    seconds: (s) => 10 + s.tries * 12,
   },
   cluster: {
     measures: 'cluster mode',
@@ -114,7 +113,12 @@ export const MODES = {
   group: {
     measures: 'faults, GET and SET of a group beside Valkey with Sentinel and etcd; needs root',
     run: groupBench,
-    seconds: (s) => 120 + s.rounds * (280 + 33 * (s.seconds + s.warmup)),
+    seconds: (s) => 120 + s.rounds * (180 + 33 * (s.seconds + s.warmup)),
+  },
+  failover: {
+    measures: 'the pause and the lost writes of a failover, beside Valkey with Sentinel; needs root',
+    run: failoverBench,
+    seconds: (s) => s.rounds * 100,
   },
   access: {
     measures: 'TLS, new connections, ACL rules and functions',
@@ -158,15 +162,6 @@ export const MODES = {
     measures: 'the time to the first reply and the memory after --seconds of idling',
     run: startBench,
     seconds: (s) => 1 + s.rounds * 4 * (0.1 + s.seconds),
-  },
-  redis: {
-    measures: 'the loading of a Redis 8.8 file beside Redis',
-    run(settings, flags) {
-      const redis = secondPeer(flags['redis-server']);
-      if (redis === null) throw new Error('--redis needs a Redis server');
-      return redisLoadBench(settings, redis);
-    },
-    seconds: (s) => 30 + s.rounds * 6,
   },
   'field-events': {
     measures: "the events that name a hash's fields beside Redis, with a tenth of --keys",
@@ -257,7 +252,7 @@ export const MODES = {
     measures: 'calls into an embedded server beside lmdb-js, better-sqlite3 and ioredis; --only picks rows',
     times: { rounds: 5, seconds: 0.3, warmup: 0.5 },
     run: embeddedBench,
-    seconds: (s) => 4 * EMBEDDED_ROWS.length * (1 + s.warmup + s.rounds * s.seconds),
+    seconds: (s) => 2 * EMBEDDED_ROWS.length * (1 + s.warmup + s.rounds * s.seconds),
   },
   'test-kit': {
     measures: 'a test suite on an embedded server beside ioredis-mock and a spawned Valkey',

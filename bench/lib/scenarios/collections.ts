@@ -148,6 +148,13 @@ function hashes(): LoadScenario[] {
       standard: [32],
     },
     {
+      name: 'hmget-1m',
+      title: 'HMGET of 20 among 1 M fields',
+      send: `HMGET sessions${' session:__rand_int__'.repeat(20)}`,
+      keyspace: MILLION,
+      standard: [32],
+    },
+    {
       name: 'hset',
       title: 'HSET',
       send: 'HSET profile:__rand_int__ field:__rand:0-49__ __data__',
@@ -241,6 +248,13 @@ function sortedSets(): LoadScenario[] {
       },
       [32],
     ),
+    {
+      name: 'zmscore-1m',
+      title: 'ZMSCORE of 20 among 1 M members',
+      send: `ZMSCORE world${' player:__rand_int__'.repeat(20)}`,
+      keyspace: MILLION,
+      standard: [32],
+    },
     ...on(
       '-small',
       ', 100 members',

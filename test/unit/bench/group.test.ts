@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { faultRow } from '../../../bench/lib/modes/group/main.js';
+import { faultRow } from '../../../bench/lib/modes/group/failover.js';
 import { outcomeOf } from '../../../bench/lib/modes/group/outcome.js';
 import { longestWaits } from '../../../bench/lib/modes/group/wait-trial.js';
 

@@ -69,10 +69,9 @@ describe('the feature table', () => {
   });
 
   it('replaces only itself in the manual', () => {
-    const page = replaceMarked(readPage('docs/reference/benchmarks.md'), 'features', 'FIRST');
-    expect(page).toMatch(/^# Benchmarks.*FIRST.*## Running them/s);
-    expect(replaceMarked(page, 'features', 'SECOND')).toBe(page.replace('FIRST', 'SECOND'));
-    expect(replaceMarked(readPage('docs/guides/testing.md'), 'test-kit', 'TABLE')).toContain('\nTABLE\n');
+    const page = replaceMarked(readPage('docs/guides/testing.md'), 'test-kit', 'FIRST');
+    expect(page).toMatch(/^# .*\nFIRST\n/s);
+    expect(replaceMarked(page, 'test-kit', 'SECOND')).toBe(page.replace('FIRST', 'SECOND'));
     expect(() => replaceMarked('# Other', 'features', '')).toThrow('markers');
   });
 

@@ -108,6 +108,24 @@ async function speedRows(sides: readonly Side[], settings: ModeSettings): Promis
   return rows;
 }
 
+/** With a maxmemory that the plain values fit in. */
+async function roomyRows(sides: readonly Side[], settings: ModeSettings, bytes: number): Promise<Row[]> {
+  for (const { server, sets } of sides) {
+    await server.client.command('CONFIG', 'SET', 'maxmemory', `${2 * bytes + 64 * MB}`);
+    await store(server, sets);
+  }
+  const rows: Row[] = [];
+  for (const [command, measure] of Object.entries({ GET: measureGets, SET: measureSets })) {
+    const rates = await sampleRounds(
+      sides,
+      settings.rounds,
+      async ({ server, sets }) => (await measure(server, sets, 16, settings)).perSecond / 1000,
+    );
+    rows.push(tableRow(`${command}, pipelines of 16, far below \`maxmemory\`: k req/s`, 'higher', rates));
+  }
+  return rows;
+}
+
 async function missesRow(sides: readonly Side[], bytes: number): Promise<Row> {
   const limit = Math.max(4 * MB, Math.round((bytes * CACHE_PERCENT) / 100));
   const misses = await sampleRounds(sides, 1, async ({ server, sets }) => {
@@ -140,6 +158,7 @@ async function measureCorpus({ name, values }: Corpus, settings: ModeSettings): 
       markdownTable([
         ...(await memoryRows(sides)),
         ...(await speedRows(sides, settings)),
+        ...(await roomyRows(sides, settings, bytes)),
         await missesRow(sides, bytes),
       ]),
     ];

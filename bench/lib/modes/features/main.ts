@@ -1,5 +1,4 @@
-/** The performance features of Valkey 9.0, each on and off: the feature table of docs/reference/benchmarks.md. */
-import { readFileSync, writeFileSync } from 'node:fs';
+/** The performance features of Valkey 9.0, each on and off. */
 import { named } from '../../filter.js';
 import type { ModeSettings } from '../../options.js';
 import {
@@ -7,7 +6,6 @@ import {
   markdownTable,
   provenance,
   publish,
-  replaceMarked,
   serverName,
   versions,
 } from '../../report/format.js';
@@ -35,7 +33,7 @@ export function featureCells(feature: string, row: FeatureRow): Record<string, s
 }
 
 export async function featuresBench(settings: ModeSettings): Promise<void> {
-  const { programs, only, rounds, seconds, folder, manualPage } = settings;
+  const { programs, only, rounds, seconds, folder } = settings;
   const cells: Record<string, string>[] = [];
   const notes: string[] = [];
   for (const feature of named([prefetch, zeroCopy, simd, mptcp], only)) {
@@ -45,15 +43,11 @@ export async function featuresBench(settings: ModeSettings): Promise<void> {
     notes.push(`- ${feature.title}: ${note}`);
   }
   if (cells.length === 0) throw new Error(notes.join('\n'));
-  const text = [
+  publish(folder, 'features.md', [
+    '# Features on and off',
     `${provenance(`--features --rounds ${rounds} --seconds ${seconds}`)}; ${versions(programs)}. ` +
       '50 clients of kvasir-load, unless a row has its own; medians of rounds that alternate between on and off.',
     markdownTable(cells),
     notes.join('\n'),
-  ].join('\n\n');
-  if (manualPage === null) return publish(folder, 'features.md', ['# Features on and off', text]);
-  process.stdout.write(`\n${text}\n`);
-  // A run with --only must not overwrite the manual's full table.
-  if (only.length === 0)
-    writeFileSync(manualPage, replaceMarked(readFileSync(manualPage, 'utf8'), 'features', text));
+  ]);
 }

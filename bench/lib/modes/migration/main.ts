@@ -59,10 +59,6 @@ function scenarios(tries: number, rounds: number): Scenario[] {
       ...{ name: 'collections', title: '1 GB of small keys and collections, 20,000 writes a second' },
       ...{ perTag: 4200, valueBytes: 100, collections: 315, rate: 20_000, tries: rounds },
     },
-    {
-      ...{ name: 'pause', title: '1 M strings of 64 B, 10,000 writes a second' },
-      ...{ perTag: 1000, valueBytes: 64, collections: 0, rate: 10_000, tries },
-    },
     { ...small, name: 'rate-30k', title: '2 M strings of 200 B, 30,000 writes a second', rate: 30_000 },
     { ...small, name: 'rate-60k', title: '2 M strings of 200 B, 60,000 writes a second', rate: 60_000 },
     { ...small, name: 'rate-most', title: '2 M strings of 200 B, unthrottled writes', rate: 0 },
@@ -195,16 +191,31 @@ function ratios(title: string, ours: readonly Attempt[], theirs: readonly Attemp
   };
 }
 
-export async function migrationBench(settings: {
+interface MigrationSettings {
   programs: readonly ServerProgram[];
   cores: [number, number];
   only: readonly string[];
   tries: number;
   rounds: number;
   folder: string;
-}): Promise<void> {
+}
+
+export function migrationBench(settings: MigrationSettings): Promise<void> {
+  return publishScenarios('migration', scenarios(settings.tries, settings.rounds), settings);
+}
+
+export function handoverBench(settings: MigrationSettings): Promise<void> {
+  const scenario = {
+    ...{ name: 'pause', title: '1 M strings of 64 B, 10,000 writes a second' },
+    ...{ perTag: 1000, valueBytes: 64, collections: 0, rate: 10_000, tries: settings.tries },
+  };
+  return publishScenarios('handover', [scenario], settings);
+}
+
+/** `mode` names the option and the page. */
+async function publishScenarios(mode: string, all: Scenario[], settings: MigrationSettings): Promise<void> {
   const { programs, cores, only, tries, rounds, folder } = settings;
-  const chosen = named(scenarios(tries, rounds), only);
+  const chosen = named(all, only);
   const rows: string[] = [];
   const summary: Record<string, string>[] = [];
   const breakdowns: Record<string, string>[] = [];
@@ -226,7 +237,7 @@ export async function migrationBench(settings: {
   const text = [
     `# ${MOVING_SLOTS} slots move while they are written to`,
     '',
-    `${provenance(`--migration${only.length > 0 ? ` --only ${only.join()}` : ''} --rounds ${rounds} --tries ${tries}`)}; ${versions(programs)}. The source is on core ${cores[0]}, and the target and the writers are on core ${cores[1]}. ` +
+    `${provenance(`--${mode}${only.length > 0 ? ` --only ${only.join()}` : ''} --rounds ${rounds} --tries ${tries}`)}; ${versions(programs)}. The source is on core ${cores[0]}, and the target and the writers are on core ${cores[1]}. ` +
       `Medians (range) of tries that alternate between the servers. Writers: ${CONNECTIONS} connections, SET to keys of these slots.`,
     '',
     markdownTable(summary),
@@ -249,6 +260,6 @@ export async function migrationBench(settings: {
   ].join('\n');
   process.stdout.write(`\n${text}`);
   mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, 'migration.md'), text);
-  writeFileSync(join(folder, 'migration.json'), `${JSON.stringify(results, null, 2)}\n`);
+  writeFileSync(join(folder, `${mode}.md`), text);
+  writeFileSync(join(folder, `${mode}.json`), `${JSON.stringify(results, null, 2)}\n`);
 }

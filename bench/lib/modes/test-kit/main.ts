@@ -34,7 +34,7 @@ export async function testKitBench({
   rounds,
   cores,
   folder,
-  manualPage,
+  writesManual,
 }: ModeSettings): Promise<void> {
   const common = {
     tests: TESTS,
@@ -67,7 +67,7 @@ export async function testKitBench({
       })),
     ),
   ].join('\n\n');
-  if (manualPage === null) return publish(folder, 'test-kit.md', ['# The test kit', text]);
+  if (!writesManual) return publish(folder, 'test-kit.md', ['# The test kit', text]);
   process.stdout.write(`\n${text}\n`);
   const page = join(root, 'docs/guides/testing.md');
   writeFileSync(page, replaceMarked(readFileSync(page, 'utf8'), 'test-kit', text));
