@@ -77,7 +77,7 @@ test('a second attempt repeats only the runs that failed', async () => {
   expect(seen).toEqual(['a', 'b', 'c', 'b']);
 });
 
-test('results from before the work on the previous release, or without a commit, are outdated', () => {
+test("the README's results from before the work on the previous release, or without a commit, are outdated", () => {
   const root = newFolder();
   const git = (...args) =>
     execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@example.com', ...args], {
@@ -91,13 +91,12 @@ test('results from before the work on the previous release, or without a commit,
     git('commit', '-qm', version);
     return git('rev-parse', 'HEAD').slice(0, 8);
   });
-  for (const folder of ['bench/results', 'docs/guides', 'docs/reference'])
-    mkdirSync(join(root, folder), { recursive: true });
-  writeFileSync(join(root, 'docs/guides/testing.md'), 'Kvasir 01234567');
-  writeFileSync(join(root, 'docs/reference/benchmarks.md'), `Kvasir ${current}`);
+  mkdirSync(join(root, 'bench/results'), { recursive: true });
+  const links = ['fresh.md', 'mixed.md', 'unnamed.md', 'mixed.md#new-rows', 'mixed.md#old-rows'];
+  writeFileSync(join(root, 'README.md'), links.map((link) => `[1](bench/results/${link})`).join(' '));
   for (const [page, text] of Object.entries({
     fresh: `Kvasir ${previous}, Kvasir server v=9.1.2 sha=${current}:0, Redis server v=8.8.0 sha=46690297:0`,
-    mixed: `Kvasir ${current}, Kvasir server v=9.1.2 sha=${old}:0`,
+    mixed: `# All\n## New, rows\nKvasir ${current}\n## Old rows\nKvasir server v=9.1.2 sha=${old}:0`,
     scale: `Kvasir ${old}`,
     unnamed: 'Valkey 9.1.2',
   }))
@@ -105,6 +104,6 @@ test('results from before the work on the previous release, or without a commit,
   expect(findOutdatedResults(root)).toEqual([
     'bench/results/mixed.md',
     'bench/results/unnamed.md',
-    'docs/guides/testing.md',
+    'bench/results/mixed.md#old-rows',
   ]);
 });
