@@ -38,7 +38,9 @@ test('the sweep page counts all requests and lists the slow or selected ones', (
   const page = sweepPage(settings, 500, rows).join('\n');
   expect(page).toContain('| 1000 | 3 | 2.00 | 0 | 1 | 2 | 1 |');
   expect(page).toContain('| slow | 1.00 / 1.00 | 1.00 | 3.00 / 1.00 | ▼ 3.00 |');
-  expect(page).not.toMatch(/\| (fast|close) /);
+  expect(page).toContain('| close | 2.00 / 1.00 | ▼ 2.00 |');
+  expect(page).not.toMatch(/\| fast /);
   expect(sweepPage({ ...settings, only: ['*'] }, 500, rows).join('\n')).toMatch(/--only '\*'.*\| fast /s);
-  expect(sweepPage(settings, 500, rows.slice(0, 2))).toContain('No ratio is above 2.');
+  const brief = { title: 'brief', costs: [0, 1].map(() => ({ ours: [0.2], theirs: [0.1] })) };
+  expect(sweepPage(settings, 500, [rows[0], brief])).toContain('No ratio is above 2.');
 });
