@@ -74,7 +74,9 @@ class TrigramIndex {
 size_t match_length(Slice rest, size_t distance) {
   const size_t most = std::clamp(rest.size - (kMinMatch - 1), kMinMatch, kMaxMatch);
   const char* const earlier = rest.data - distance;
-  size_t length = kMinMatch;
+  // A branch lets the processor go on before a short match has been measured.
+  if (most == kMinMatch || rest.data[kMinMatch] != earlier[kMinMatch]) return kMinMatch;
+  size_t length = kMinMatch + 1;
   for (; length < most && length + sizeof(uint64_t) <= rest.size; length += sizeof(uint64_t)) {
     const uint64_t differs =
         load_unaligned<uint64_t>(rest.data + length) ^ load_unaligned<uint64_t>(earlier + length);
@@ -90,7 +92,7 @@ struct LzfOutput {
   char* end;
 
   // Takes the first `count` bytes of `rest`.
-  bool write_literals(Slice rest, size_t count) {
+  [[gnu::always_inline]] bool write_literals(Slice rest, size_t count) {
     if (count <= kShortCopy && rest.size >= kShortCopy && fits(1 + kShortCopy)) {
       *next = static_cast<char>(count - 1);
       memcpy(next + 1, rest.data, kShortCopy);
@@ -128,10 +130,12 @@ size_t lzf_compress(Slice in, char* out, size_t room) {
   size_t encoded = 0;    // input bytes that the output covers
   size_t gained_at = 0;  // where the bytes without a gain begin
   for (size_t at = 1; at < trigrams;) {
-    const size_t distance = index.find_and_insert(at);
+    size_t distance = index.find_and_insert(at);
+    const size_t dense_end = std::min(trigrams, gained_at + kBytesPerSkip);
+    while (distance == 0 && at + 1 < dense_end) distance = index.find_and_insert(++at);
     if (distance == 0) {
       at++;
-      if (at - gained_at >= kBytesPerSkip) at += std::min((at - gained_at) / kBytesPerSkip, kMaxSkip);
+      at += std::min((at - gained_at) / kBytesPerSkip, kMaxSkip);
       continue;
     }
     const size_t length = match_length(from(at), distance);
