@@ -119,13 +119,16 @@ void hmget_command(Call& call) {
   const FoundHash found = read_hash(call, 1);
   if (found.wrong) return;
   const FieldClock clock = call.ks().field_clock();
-  const CollectionView c = found ? found.collection() : CollectionView{};
   call.reply().array(call.argc() - 2);
+  if (!found) {
+    for (int i = 2; i < call.argc(); i++) call.reply().null();
+    return;
+  }
+  const CollectionView c = found.collection();
   FieldSearch search;
   const auto reply_one = [&](int i, uint64_t known) __attribute__((always_inline)) {
     HashValue value;
-    const bool exists = found && hash_get(c, search, call.arg(i), clock, &value, known);
-    exists ? reply_value(call, value) : call.reply().null();
+    hash_get(c, search, call.arg(i), clock, &value, known) ? reply_value(call, value) : call.reply().null();
   };
   for_each_element(call, 2, 1, [c] { return hash_dict(c); }, reply_one);
 }

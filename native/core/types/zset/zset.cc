@@ -486,10 +486,10 @@ void zset_erase(Collection* c, RankInterval ranks) {
 }
 
 ZsetCursor::ZsetCursor(CollectionView c, size_t rank)
-    : big_(is_big(c)), packed_(is_packed(c)), data_(c.data) {
+    : big_(is_big(c)), in_listpack_(is_listpack(c)), data_(c.data) {
   if (big_) {
     place_ = big(c).order.at(rank);
-  } else if (packed_) {
+  } else if (!in_listpack_) {
     if (rank < packed_set().size()) at_ = static_cast<Pos>(rank + 1);
   } else {
     at_ = listpack().at(static_cast<int64_t>(2 * rank));
@@ -497,17 +497,17 @@ ZsetCursor::ZsetCursor(CollectionView c, size_t rank)
 }
 
 double ZsetCursor::score() const {
-  if (big_) return place_.score();
-  return packed_ ? packed_set().score(at_ - 1) : score_at(listpack(), listpack().skip(at_, 1));
+  if (in_listpack_) return score_at(listpack(), listpack().skip(at_, 1));
+  return big_ ? place_.score() : packed_set().score(at_ - 1);
 }
 
 void ZsetCursor::next() {
-  if (big_) {
-    place_.next();
-  } else if (packed_) {
-    at_ = at_ < packed_set().size() ? at_ + 1 : Listpack::kNone;
-  } else {
+  if (in_listpack_) {
     at_ = listpack().next(listpack().skip(at_, 1));
+  } else if (big_) {
+    place_.next();
+  } else {
+    at_ = at_ < packed_set().size() ? at_ + 1 : Listpack::kNone;
   }
 }
 
@@ -515,7 +515,7 @@ void ZsetCursor::prev() {
   static_assert(Listpack::kNone == 0);
   if (big_) {
     place_.prev();
-  } else if (packed_) {
+  } else if (!in_listpack_) {
     at_--;
   } else {
     const Pos score = listpack().prev(at_);

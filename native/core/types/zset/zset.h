@@ -94,8 +94,8 @@ class ZsetCursor {
   [[nodiscard]] double score() const;
   // A listpack integer is formatted into tmp (at least kInt64Chars + 1 bytes).
   Slice member(char* tmp) const {
-    if (big_) return place_.member()->bytes();
-    return packed_ ? packed_set().member(at_ - 1) : listpack().get(at_).str(tmp);
+    if (in_listpack_) return listpack().get(at_).str(tmp);
+    return big_ ? place_.member()->bytes() : packed_set().member(at_ - 1);
   }
   void next();
   void prev();
@@ -108,7 +108,7 @@ class ZsetCursor {
   [[nodiscard]] ListpackView listpack() const { return ListpackView(data_); }
   [[nodiscard]] PackedZsetView packed_set() const { return PackedZsetView(data_); }
 
-  bool big_, packed_;
+  bool big_, in_listpack_;
   const void* data_;
   Listpack::Pos at_ = Listpack::kNone;  // of the member; in a PackedZset its rank plus 1
   OrderedMembers::Place place_;
