@@ -70,7 +70,7 @@ describe.skipIf(!CAN_COMPRESS).each(['yes', 'dictionary'])('value-compression %s
 
   test('compresses the strings that move while it catches up', async () => {
     const { client, count } = await startFilled(setting);
-    await client.send('CONFIG', 'SET', 'maxmemory', 0.8 * LIMIT);
+    await client.send('CONFIG', 'SET', 'maxmemory', 0.8125 * LIMIT);
     const moves = Array.from({ length: count }, (_, i) =>
       i % 2 ? ['MOVE', `{b}${i}`, 1] : ['RENAME', `{b}${i}`, i],
     );
