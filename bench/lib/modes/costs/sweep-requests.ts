@@ -193,7 +193,7 @@ const CALLS: readonly (readonly [names: string, args: string])[] = [
   ['replconf', 'listening-port 1'],
   ['replicaof slaveof', 'NO ONE'],
   ['client|capa', 'redirect'],
-  ['client|no-evict client|no-limit client|no-touch client|import-source', 'OFF'],
+  ['client|no-evict client|no-touch client|import-source', 'OFF'],
   ['client|reply', 'ON'],
   ['client|kill', 'ID 1000000'],
   ['client|unblock', '1000000'],
@@ -250,7 +250,7 @@ export const NOT_SWEPT: readonly (readonly [reason: string, patterns: string])[]
     'vadd vcard vdim vemb vgetattr vinfo vismember vlinks vload vrandmember vrange vrem vsetattr vsim',
   ],
   ['Path hashes are new in Valkey 9.2', 'ph*'],
-  ['Only Kvasir has them', 'memory|need memory|room'],
+  ['Only Kvasir has them', 'client|no-limit memory|need memory|room'],
   ['Kvasir has no modules', 'module|load module|loadex module|unload'],
   ['They write or read files', 'save bgsave bgrewriteaof config|rewrite acl|load acl|save'],
   [
