@@ -40,7 +40,8 @@ const bullmq: Workload = {
   async start(program, core) {
     const { Queue, Worker } = await import('bullmq');
     const server = await BenchServer.start(program, core, []);
-    const connection = { host: '127.0.0.1', port: server.port };
+    // Neither server has those notifications, and the refusal would count as a failure.
+    const connection = { host: '127.0.0.1', port: server.port, maintNotifications: 'disabled' as const };
     const job = { name: 'mail', data: { to: 'user@example.com' }, opts: { removeOnComplete: 1000 } };
     const measure = async (seconds: number, jobs: number): Promise<number[]> => {
       const queue = new Queue('jobs', { connection });
