@@ -13,7 +13,7 @@ export const PUBLISHED_RUNS: readonly string[] = [
   '--costs --rounds 3 --seconds 0.5',
   '--deletion --rounds 3',
   '--durable --rounds 3',
-  '--embedded',
+  '--embedded --rounds 3',
   '--failover --rounds 3',
   '--features --rounds 3',
   '--field-events --rounds 3',

@@ -99,7 +99,7 @@ export async function embeddedBench(settings: ModeSettings): Promise<void> {
   const ioredis = JSON.parse(readFileSync(join(root, 'node_modules/ioredis/package.json'), 'utf8')).version;
   publish(folder, 'embedded.md', [
     '# Calls inside the process',
-    `${provenance('--embedded')}; ${versions(programs.slice(0, 2))}, ${PEER_PACKAGES.join(', ')}, ioredis@${ioredis}. ` +
+    `${provenance(`--embedded --rounds ${rounds}`)}; ${versions(programs.slice(0, 2))}, ${PEER_PACKAGES.join(', ')}, ioredis@${ioredis}. ` +
       `Medians of ${rounds} alternating runs of ${seconds} s, each side in a process of its own. Pairs are Kvasir / peer.`,
     "Times are the CPU time of one operation, on the application's thread and in its whole process. The ratio is that of the " +
       'thread. ioredis asks Valkey over loopback, and the time and memory of Valkey are not counted. SQLite is in memory; beside ' +
