@@ -1,8 +1,8 @@
-#include "command_line.h"
-
 #include <algorithm>
 #include <charconv>
 #include <string_view>
+
+#include "command_line.h"
 
 namespace kvasir::load {
 

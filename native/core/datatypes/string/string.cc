@@ -108,7 +108,8 @@ void propagate_set_with_deadline(const Call& call, int value_arg, int64_t deadli
   // Keep the client's spelling of the command name if only the time option changes.
   const bool same_shape = value_arg == 2 && call.argc() == 5;
   call.propagation().rewrite({same_shape ? call.arg(0) : Slice("SET"), call.arg(1), call.arg(value_arg),
-                              "PXAT", Digits(deadline_ms).slice()}, 4);
+                              "PXAT", Digits(deadline_ms).slice()},
+                             4);
 }
 
 // SET with options, SETNX, SETEX and PSETEX. `deadline_ms` is the one that the options or arguments ask for.

@@ -60,7 +60,9 @@ class Propagation {
   void rewrite(std::span<const Slice> argv);
   void rewrite(std::initializer_list<Slice> argv) { rewrite(std::span(argv.begin(), argv.size())); }
   // The same without copying the first `borrowed` arguments, which are literals or belong to the request.
-  void rewrite(std::initializer_list<Slice> argv, size_t borrowed) { replacement_ = Item(argv, -1, borrowed); }
+  void rewrite(std::initializer_list<Slice> argv, size_t borrowed) {
+    replacement_ = Item(argv, -1, borrowed);
+  }
   // Adds a command to propagate after this one.
   void also(std::span<const Slice> argv);
   void also(std::initializer_list<Slice> argv) { also(std::span(argv.begin(), argv.size())); }
