@@ -1,5 +1,5 @@
 /** The servers of a benchmark that names none. Each has a temporary directory and a random password. */
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -28,6 +28,16 @@ async function freePort(): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
+/** Removes the server and its directory if this process is killed, which closes the shell's input. */
+function watchOver(server: ChildProcess, directory: string): void {
+  const script = 'read _; kill -KILL "$0"; command -p rm -rf "$1"';
+  const watcher = spawn('/bin/sh', ['-c', script, `${server.pid}`, directory], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+    detached: true,
+  });
+  server.once('exit', () => watcher.kill('SIGKILL'));
+}
+
 async function startServer(
   [program, ...args]: readonly string[],
   persistence: Persistence,
@@ -41,6 +51,7 @@ async function startServer(
   // Standard input keeps the password out of the process list.
   const child = spawn(program!, [...args, '-'], { cwd });
   await once(child, 'spawn');
+  watchOver(child, cwd);
   const exited = once(child, 'exit');
   closer.defer(async () => {
     child.kill('SIGKILL');

@@ -1,5 +1,5 @@
 /** `kvasir benchmark` measures servers, and leaves them as they were. */
-import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseInfo } from '../../../src/base/info-text.js';
@@ -97,6 +97,18 @@ test('starts its own servers, and leaves no file', async () => {
     expect(servers).toMatchObject([{ settings: { appendonly: 'yes' } }, { settings: { appendonly: 'yes' } }]);
   }
   expect(readdirSync(env.TMPDIR)).toEqual([]);
+});
+
+test('its own server and directory go when it is killed', async () => {
+  const env = { PATH: temporaryDirectory(), TMPDIR: temporaryDirectory() };
+  const { child } = start(ENDLESS, env);
+  const children = () =>
+    readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, 'latin1').match(/\d+/g) ?? [];
+  await expect.poll(children, { timeout: WAIT_MS }).toHaveLength(2);
+  const started = children();
+  child.kill('SIGKILL');
+  await expect.poll(() => readdirSync(env.TMPDIR)).toEqual([]);
+  await expect.poll(() => started.filter((pid) => existsSync(`/proc/${pid}/cwd`))).toEqual([]);
 });
 
 test('refuses what it cannot load safely, before it writes', async () => {
