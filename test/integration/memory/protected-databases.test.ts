@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { CAN_COMPRESS, startCompressing, storeRecords } from '../../support/compression.js';
+import { CAN_COMPRESS, compressedAtOnce, startCompressing, storeRecords } from '../../support/compression.js';
 import { type RunningKvasir, runKvasir, startKvasir } from '../../support/kvasir.js';
 import { infoField } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
@@ -211,12 +211,14 @@ test.skipIf(!CAN_COMPRESS)(
       ...['--hz', '1', '--maxmemory-eviction-tenacity', '100'],
     );
     const pages = await clientOf(running, 1);
-    await expect
-      .poll(async () => {
-        await storeRecords(pages, 2000);
-        return figure(client, 'compression_dictionary_bytes');
-      })
-      .toBeGreaterThan(MB);
+    await compressedAtOnce(client, () =>
+      expect
+        .poll(async () => {
+          await storeRecords(pages, 2000);
+          return figure(client, 'compression_dictionary_bytes');
+        })
+        .toBeGreaterThan(MB),
+    );
     const push = ['RPUSH', 'jobs', 'x'.repeat(10_000)];
     const replies = await client.pipeline(Array.from({ length: 800 }, () => push));
     expect(replies.filter((reply) => typeof reply === 'number').length).toBeGreaterThan(600);

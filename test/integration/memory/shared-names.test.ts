@@ -4,7 +4,7 @@ import { type Member, startCluster } from '../../support/cluster.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { infoField } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
-import { jobReaches, startMigration } from '../../support/slot-migration.js';
+import { startMigration } from '../../support/slot-migration.js';
 
 /** 200 groups of 6 hashes that all share their names: the first ones of each group, which do not, are deleted. ARGV[1] fields of each have a TTL. */
 const FILL = `for group = 1, 200 do
@@ -86,7 +86,9 @@ const copies: Record<string, (client: RespClient) => Promise<RespClient>> = {
   },
   'a slot migration': async () => {
     await startMigration(source, target);
-    await jobReaches(target, /^success/);
+    // An earlier job may have succeeded too.
+    await expect.poll(() => target.client.send('DBSIZE')).toBe(1200);
+    await expect.poll(() => source.client.send('DBSIZE')).toBe(0);
     [source, target] = [target, source];
     return source.client;
   },

@@ -228,6 +228,8 @@ describe('the size of a bus message', () => {
 test.skipIf(SANITIZED)('the bus accepts a waiting connection once it has descriptors again', async () => {
   const { server, client, bus } = await startNode();
   const limit = (files: number) => execFileSync('prlimit', ['--pid', `${server.pid}`, `--nofile=${files}:`]);
+  // The server has then accepted this client.
+  await client.send('PING');
   limit(3);
   const socket = connect(bus, '127.0.0.1').resume();
   await once(socket, 'connect');
