@@ -116,6 +116,10 @@ void KeyWriter::queue_field_event(const char* event, std::span<const Slice> fiel
 }
 
 void KeyWriter::finish_pending() {
+  if (pending_ == kStore) {
+    const auto size = value_ops(entry_->type())->size;
+    if (size == nullptr || size(collection_) != 0) return store_collection();
+  }
   if (pending_ != kNotifyObservers) return finish_all();
   pending_ = 0;
   ks_.modified(db_, key_.key, key_.hash, true);

@@ -123,14 +123,18 @@ bool add_members(const Call& call, const ZaddOptions& options, std::span<const S
   int64_t added = 0, updated = 0;
   double score = 0;
   ZaddResult result = ZaddResult::kSkipped;
-  Lookahead ahead(members.size(), 1, [members](size_t i) { return members[i].member; });
-  for (size_t i = 0; i < members.size(); i++) {
-    const ScoredArgument& m = members[i];
+  const auto add = [&](const ScoredArgument& m, uint64_t hash) __attribute__((always_inline)) {
     score = m.score;
-    result = zset_add(&c, limits, m.member, options.flags, &score, ahead.hash(zset_dict(c), i, m.hash));
-    if (result == ZaddResult::kNan) break;
+    result = zset_add(&c, limits, m.member, options.flags, &score, hash);
     if (result == ZaddResult::kAdded) added++;
     if (result == ZaddResult::kUpdated) updated++;
+  };
+  if (members.size() == 1) {
+    add(members[0], members[0].hash);
+  } else {
+    // Only an increment, which has one member, can give NaN.
+    Lookahead ahead(members.size(), 1, [members](size_t i) { return members[i].member; });
+    for (size_t i = 0; i < members.size(); i++) add(members[i], ahead.hash(zset_dict(c), i, members[i].hash));
   }
   key.changed(kNotifyZset, increment ? "zincr" : "zadd", static_cast<uint64_t>(added + updated));
   if (result == ZaddResult::kNan) {
