@@ -3,6 +3,7 @@
  * reference server), and compares the replies.
  */
 import { formatCommand } from '../interop/differential/resp.js';
+import { OVERREAD_RUN } from '../interop/differential/versions.js';
 import { RespError, type RespValue } from '../support/resp-client.js';
 import { type Call, errorCode, isBulkWrite, type Operation, send } from './operation.js';
 import type { Server } from './server.js';
@@ -60,7 +61,7 @@ export class Shadow<S extends Pick<Server, 'data'> = Server> {
       this.#history.push({ db, call, reply: replies[i]! });
       const view = calls[i]!.unstableReply ? errorCode : serialize;
       const [wanted, found] = [view(expected[i]), view(replies[i])];
-      if (wanted === found) continue;
+      if (wanted === found || (wanted === OVERREAD_RUN && found.startsWith('-INVALIDOBJ'))) continue;
       const labels = call.keys.map((key) => keyLabel(db, key));
       throw new Difference(
         `reply to ${formatCommand(call.args)} in db ${db}: ${showDifference(wanted, found)}`,

@@ -21,6 +21,11 @@ describe('SORT', () => {
     return () => client.close();
   });
 
+  test('reads hexadecimal numbers and leading blanks, as Valkey 9.2 does', async () => {
+    await client.send('RPUSH', 'l', '0x10', ' 1', '3', '-0x1p3');
+    expect(await client.send('SORT', 'l')).toEqual(['-0x1p3', ' 1', '3', '0x10']);
+  });
+
   test('orders thousands of elements by the values of other keys', async () => {
     const n = 3000;
     const ids = Array.from({ length: n }, (_, i) => String(i));

@@ -51,6 +51,9 @@ export const isSameEncoding = (ours: string, theirs: string): boolean =>
 
 const bulkText = (frame: Buffer): string => /^\$\d\r\n(\w+)\r\n$/.exec(`${frame}`)?.[1] ?? '';
 
+/** Valkey 9.1.2's PFDEBUG DECODE reads past the end of a truncated run, and reports this. Later versions refuse it. */
+export const OVERREAD_RUN = 'Z:16129';
+
 /** Our reply, and that of a version that words it differently. */
 const REWORDED: [RegExp, RegExp][] = [
   [
@@ -59,8 +62,7 @@ const REWORDED: [RegExp, RegExp][] = [
   ],
   [/^-ERR unknown subcommand .* DEBUG HELP/, /^-ERR Debug option only available for cluster mode/],
   [/Invalid event class character/, /Invalid event class character/],
-  // Valkey 9.1.2's PFDEBUG DECODE reads past the end of a truncated run.
-  [/^-INVALIDOBJ/, /^\$7\r\nZ:16129\r\n$/],
+  [/^-INVALIDOBJ/, new RegExp(`^\\$7\r\n${OVERREAD_RUN}\r\n$`)],
   // Redis's DELEX, XDELEX and XACKDEL.
   [/^-WRONGTYPE/, /^-ERR Key should be of string type/],
   [/^-ERR syntax error/, /^-ERR The `numids` parameter/],

@@ -2,6 +2,7 @@
  * SORT and SORT_RO. Valkey keeps the order of equal elements unless BY comes with LIMIT; a set has no defined order. The weights
  * have their own key names, because BY and GET build names from elements.
  */
+import { reference } from '../versions.js';
 import { entry, type Group, maybe, oneOf, options, type Part, repeat } from './pattern.js';
 import { index, key } from './values.js';
 
@@ -19,8 +20,8 @@ const element: Part = ({ random }, out) => {
           '-0.25',
           '1e3',
           '+7',
-          '0x10',
-          ' 1',
+          // Valkey 9.1.2 refuses these two.
+          ...(reference.isValkey92 ? ['0x10', ' 1'] : []),
           '1 ',
           '1\x00x',
           '',
