@@ -1,5 +1,7 @@
 // The checks of the parameters that name databases, which need the whole configuration.
 
+import { SLOTS } from '../base/slots.js';
+import { isWholeDatabase, NO_WHOLE_DATABASE } from '../base/whole-databases.js';
 import type { Config } from './config.js';
 
 function countSetting(config: Config): 'cluster-databases' | 'databases' {
@@ -8,6 +10,10 @@ function countSetting(config: Config): 'cluster-databases' | 'databases' {
 
 export function databaseCount(config: Config): number {
   return config.int(countSetting(config));
+}
+
+export function isWhole(config: Config, db: number): boolean {
+  return isWholeDatabase(config.int('first-whole-database'), db);
 }
 
 function checkNumber(config: Config, parameter: string, highest: number | undefined): string | null {
@@ -30,4 +36,13 @@ export function checkDatabaseLimits(config: Config): string | null {
   if (hasLimit && config.int('maxmemory') === 0)
     return `database-maxmemory needs 'maxmemory'. Set that too, or remove the limits with database-maxmemory ""`;
   return checkNumber(config, 'database-maxmemory', ranges.at(-1)?.last);
+}
+
+/** Returns why a server cannot run with these parameters, or null. */
+export function checkWholeDatabases(config: Config): string | null {
+  const first = config.int('first-whole-database');
+  if (first === NO_WHOLE_DATABASE) return null;
+  if (databaseCount(config) > SLOTS)
+    return `first-whole-database allows at most ${SLOTS} databases. Start with a lower '${countSetting(config)}'`;
+  return checkNumber(config, 'first-whole-database', first);
 }

@@ -11,7 +11,7 @@ import { nearestName } from '../base/nearest-name.js';
 import { normalizeText, readTextFile } from '../base/text-file.js';
 import { checkCompression } from './compression.js';
 import { type Config, findParameter, isSensitive } from './config.js';
-import { checkDatabaseLimits, checkProtectedDatabases } from './databases.js';
+import { checkDatabaseLimits, checkProtectedDatabases, checkWholeDatabases } from './databases.js';
 import { absolutePath, joinPath } from './directory.js';
 import { checkGroup } from './group.js';
 import { expandWildcard, isWildcard } from './include.js';
@@ -401,6 +401,7 @@ class Loader {
       checkGroup(config) ??
       checkTier(config) ??
       checkCompression(config) ??
+      checkWholeDatabases(config) ??
       checkProtectedDatabases(config) ??
       checkDatabaseLimits(config);
     if (problem !== null) throw new ConfigError(problem);

@@ -2000,6 +2000,7 @@ constexpr Method<BindingContext> kParametersBinding[] = {
   {"hide-user-data-from-log", invoke_method<&ParametersBinding::hide_user_data_from_log>},
   {"tls-cluster", invoke_method<&ParametersBinding::tls_cluster>},
   {"max-new-tls-connections-per-cycle", invoke_method<&ParametersBinding::max_new_tls_connections_per_cycle>},
+  {"first-whole-database", invoke_method<&ParametersBinding::first_whole_database>},
   {"availability-zone", invoke_method<&ParametersBinding::availability_zone>},
   {"extended-redis-compatibility", invoke_method<&ParametersBinding::extended_redis_compatibility>},
   {"rdbchecksum", invoke_method<&ParametersBinding::rdbchecksum>},

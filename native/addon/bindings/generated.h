@@ -477,6 +477,7 @@ struct ParametersBinding : BindingContext {
   void hide_user_data_from_log(bool value) { assign(core.settings.hide_user_data_from_log, value); }
   void tls_cluster(bool value) { assign(core.settings.tls_cluster, value); }
   void max_new_tls_connections_per_cycle(int64_t value) { assign(core.settings.max_new_tls_connections_per_cycle, value); }
+  void first_whole_database(int64_t value) { assign(core.keyspace.whole.first, value); }
   void availability_zone(const std::string& value) { assign(core.settings.availability_zone, value); }
   void extended_redis_compatibility(bool value) { assign(core.settings.extended_redis_compat, value); }
   void rdbchecksum(bool value) { assign(core.settings.rdb_checksum, value); }

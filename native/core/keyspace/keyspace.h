@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/hashing/whole_databases.h"
 #include "base/math/rng.h"
 #include "keyspace/access_context.h"
 #include "keyspace/database.h"
@@ -288,6 +289,7 @@ class Keyspace : public AccessContext {
   void free_entry(Entry* e, bool lazy);
 
   // --- settings and state that other modules maintain ---
+  WholeDatabases whole;    // set before the first key is stored
   uint32_t lru_clock = 0;  // seconds, 24 bits
   uint32_t lfu_clock = 0;  // minutes
   AccessData access_data = AccessData::kIdleTime;

@@ -6,6 +6,7 @@ import {
   DEBUG,
   DENY_LOADING,
   flagSet,
+  HIDDEN,
   IMMUTABLE,
   INT_MAX,
   int,
@@ -25,6 +26,13 @@ export const server = [
   int('databases', 1, INT_MAX, 16, {
     description: 'Numbered databases of a standalone server.',
     flags: IMMUTABLE,
+  }),
+  int('first-whole-database', -1, 16383, -1, {
+    description:
+      'Every database from this number on is whole: it has its own channels and, in a cluster, one slot. -1 for none.',
+    origin: 'kvasir',
+    flags: IMMUTABLE | HIDDEN,
+    variable: 'core.keyspace.whole.first',
   }),
   bool('daemonize', false, { description: 'Detach from the terminal.', flags: IMMUTABLE }),
   choice('supervised', supervisors, 'no', {

@@ -128,6 +128,7 @@ void Loading::begin_pushed(const Pushed& how) {
   std::vector<std::string>* libraries = &core_.libraries;
   if (how.aside) {
     aside_ = std::make_unique<Keyspace>(into->databases(), into->clustered(), &muted_signals);
+    aside_->whole = into->whole;
     // Copies the state from which new entries are initialized.
     aside_->mode = {.load = ServerMode::Load::kBlocking, .replica = true};
     aside_->now_ms = into->now_ms;
