@@ -154,7 +154,7 @@ bool parse_options(int argc, char** argv, Options& out, std::string& error) {
     } else if (name == "--password") {
       out.login = {{"AUTH", std::string(value)}};
     } else if (name == "--channel") {
-      out.channel = value;
+      out.subscription.back() = value;
     } else if (name == "--probe") {
       ok = parse_sequence(words_of(value), out.probe, error);
     } else if (name == "--probe-ms") {

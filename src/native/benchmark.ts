@@ -1,16 +1,29 @@
 /** The load generator of `kvasir benchmark` (native/addon/load), which runs on threads of its own. */
 import type { Double, Int, Opaque, Uint64 } from './types.js';
 
-/** The load of one thread on one server. Each connection sends a pipeline when the one before is answered. */
+/** Commands that are sent together and count as one request. They have the placeholders of native/addon/load/request.h. */
+export interface LoadRequest {
+  commands: readonly (readonly string[])[];
+  weight: Int;
+}
+
+/** The load of one thread on one server. */
 export interface LoadThread {
   ip: string;
   port: Int;
+  /** A Unix socket to use in place of `ip` and `port`, or ''. */
+  socket: string;
   /** The commands that begin each connection. */
   login: readonly (readonly string[])[];
   clients: Int;
   pipeline: Int;
-  /** With the placeholders of native/addon/load/request.h. */
-  command: readonly string[];
+  /** Requests a second, on a fixed timetable. With 0, a connection sends a pipeline when the one before is answered. */
+  rate: Double;
+  /** All must have the same number of commands. */
+  mix: readonly LoadRequest[];
+  /** Further connections, which send `subscription` and must get every message that `mix` publishes. */
+  subscribers: Int;
+  subscription: readonly string[];
   keys: Uint64;
   /** The values of `__tag__`, joined. */
   tags: string;
@@ -33,7 +46,7 @@ export interface LoadOutcome {
   failures: LoadFailure[];
   /** Some requests were not answered, so the server may still run them. */
   hasUnanswered: boolean;
-  /** With those of the warm-up. */
+  /** The answered requests, with those of the warm-up. */
   replies: number;
   /** Requests a second. */
   rate: number;

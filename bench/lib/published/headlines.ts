@@ -13,6 +13,8 @@ const SECTIONS = {
   'Both with an AOF, values of 4 KB': '--persistence aof --commands set --value-size 4096 --keys 20000',
   'Default settings, values of 64 B': '--persistence defaults --commands set',
   'Default settings, values of 4 KB': '--persistence defaults --commands set --value-size 4096 --keys 20000',
+  'Applications at full speed': '--workload all',
+  'Applications at 500 requests a second': '--workload all --rate 500 --seconds 4',
 };
 
 const { cpu, cores, node, loadAverage } = hostInfo();

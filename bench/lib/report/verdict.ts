@@ -5,10 +5,25 @@ import {
   median,
   type Rounds,
   type Verdict,
-  verdictOf,
 } from '../../../src/cli/benchmark/statistics.js';
 
-export { type Better, type Rounds, type Verdict, verdictOf };
+export type { Better, Rounds, Verdict };
+
+/** Rounds are compared in pairs. After a failed round the pairs are unknown, so each is compared with all. */
+function isAlwaysAbove(high: Rounds, low: Rounds): boolean {
+  return high.length === low.length
+    ? high.every((value, round) => value > low[round]!)
+    : Math.min(...high) > Math.max(...low);
+}
+
+/** A tie, unless every round agrees and the medians differ by the margin. Both servers need at least one round. */
+export function verdictOf(better: Better, ours: Rounds, theirs: Rounds): Verdict {
+  const difference = median(ours) - median(theirs);
+  if (100 * Math.abs(difference) < MARGIN_PERCENT * median(theirs)) return 'tie';
+  if (isAlwaysAbove(ours, theirs)) return better === 'higher' ? 'win' : 'loss';
+  if (isAlwaysAbove(theirs, ours)) return better === 'lower' ? 'win' : 'loss';
+  return 'tie';
+}
 
 export const MARKS: Readonly<Record<Verdict, string>> = { win: '▲ ', tie: '', loss: '▼ ' };
 

@@ -16,7 +16,12 @@ load::Options load_options_of(const LoadThread& thread) {
   options.login = thread.login;
   options.clients = thread.clients;
   options.pipeline = thread.pipeline;
-  options.mix = {{{thread.command}, 1}};
+  options.socket = thread.socket;
+  options.rate = thread.rate;
+  for (const LoadRequest& request : thread.mix)
+    options.mix.push_back({request.commands, static_cast<uint32_t>(request.weight)});
+  options.subscribers = thread.subscribers;
+  options.subscription = thread.subscription;
   options.keyspace = thread.keys;
   options.tags = thread.tags;
   options.value_size = thread.value_size;
@@ -24,7 +29,7 @@ load::Options load_options_of(const LoadThread& thread) {
   options.warmup = thread.warmup_seconds;
   options.seconds = thread.seconds;
   options.drain = options.login_seconds = thread.timeout_seconds;
-  options.stops_at_error = true;
+  options.stops_at_error = options.spares_host = true;
   return options;
 }
 
@@ -59,7 +64,7 @@ std::optional<LoadOutcome> BenchmarkBinding::load_outcome(const Napi::Value& loa
     has_unanswered |= part.has_unanswered;
     if (result.seconds == 0) continue;
     latency.merge(result.latency);
-    replies += result.replies.replies;
+    replies += result.replies.replies / part.options.mix.front().commands.size();
     rate += result.requests / result.seconds;
     busy = std::max(busy, (result.load_cpu_ns + result.load_waited_ns) / 1e9 / result.seconds);
     waited = std::max(waited, result.load_waited_ns / 1e9 / result.seconds);

@@ -1433,14 +1433,26 @@ TlsAuthClientsUser from_js(const Napi::Value& value) {
 }
 
 template <>
+LoadRequest from_js(const Napi::Value& value) {
+  return {
+    get_property<std::vector<std::vector<std::string>>>(value, "commands"),
+    get_property<int>(value, "weight"),
+  };
+}
+
+template <>
 LoadThread from_js(const Napi::Value& value) {
   return {
     get_property<std::string>(value, "ip"),
     get_property<int>(value, "port"),
+    get_property<std::string>(value, "socket"),
     get_property<std::vector<std::vector<std::string>>>(value, "login"),
     get_property<int>(value, "clients"),
     get_property<int>(value, "pipeline"),
-    get_property<std::vector<std::string>>(value, "command"),
+    get_property<double>(value, "rate"),
+    get_property<std::vector<LoadRequest>>(value, "mix"),
+    get_property<int>(value, "subscribers"),
+    get_property<std::vector<std::string>>(value, "subscription"),
     get_property<uint64_t>(value, "keys"),
     get_property<std::string>(value, "tags"),
     get_property<int>(value, "valueSize"),

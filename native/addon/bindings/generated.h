@@ -893,13 +893,22 @@ struct TlsBinding : BindingContext {
   void set_client_auth(const TlsAuthClients& certificate, const TlsAuthClientsUser& user);
 };
 
+struct LoadRequest {
+  std::vector<std::vector<std::string>> commands;
+  int weight;
+};
+
 struct LoadThread {
   std::string ip;
   int port;
+  std::string socket;
   std::vector<std::vector<std::string>> login;
   int clients;
   int pipeline;
-  std::vector<std::string> command;
+  double rate;
+  std::vector<LoadRequest> mix;
+  int subscribers;
+  std::vector<std::string> subscription;
   uint64_t keys;
   std::string tags;
   int value_size;

@@ -15,6 +15,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstring>
+#include <utility>
 
 #include "process_clock.h"
 
@@ -167,7 +168,7 @@ bool Driver::add(Role role, uint32_t number, bool greeted) {
     if (!call(c, command)) return false;
   }
   if (greeted && options_.login.empty() && !greet(c.fd)) return false;
-  if (role == Role::kSubscriber && !call(c, {"SUBSCRIBE", options_.channel})) return false;
+  if (role == Role::kSubscriber && !call(c, options_.subscription)) return false;
   if (role == Role::kProbe) prober_ = &c;
   if (fcntl(c.fd, F_SETFL, O_NONBLOCK) != 0) return fail(errno_text("fcntl"));
   epoll_event event{};
@@ -249,14 +250,27 @@ ssize_t Driver::read_some(Connection& c) {
   return -1;
 }
 
-bool Driver::receive_messages(Connection& c) {
+uint64_t Driver::messages_owed() const {
+  const uint64_t published = uint64_t{options_.subscribers} * workload_.publishes() * finished_;
+  return published - std::min(published, result_->messages);
+}
+
+// The server holds what they have not read, so that may not exceed what the publishers can have in flight.
+bool Driver::subscribers_lag() const {
+  return options_.spares_host &&
+         messages_owed() > uint64_t{options_.subscribers} * options_.clients * options_.pipeline;
+}
+
+bool Driver::receive_messages(Connection& c, bool sending) {
   const ssize_t n = read_some(c);
   if (n <= 0) return n == 0;
   ReplyScanner::Counts counts;
   const int64_t done = c.scanner.feed(buffer_.data(), static_cast<size_t>(n), counts);
   if (done < 0) return fail("a message is not RESP2");
   result_->messages += static_cast<uint64_t>(done);
-  return true;
+  if (!sending || subscribers_lag() || has_met_error()) return true;
+  return std::ranges::all_of(std::exchange(held_, {}),
+                             [this](Connection* held) { return start_next(*held); });
 }
 
 bool Driver::receive_probe(Connection& c) {
@@ -305,7 +319,10 @@ bool Driver::receive(Connection& c, bool sending) {
     return true;
   }
   if (in_window_) result_->latency.record(now - c.sent_at, static_cast<uint64_t>(done));
-  return !sending || c.outstanding > 0 || has_met_error() || start_next(c);
+  if (!sending || c.outstanding > 0 || has_met_error()) return true;
+  if (!subscribers_lag()) return start_next(c);
+  held_.push_back(&c);
+  return true;
 }
 
 bool Driver::handle(Connection& c, uint32_t events, bool sending) {
@@ -313,7 +330,7 @@ bool Driver::handle(Connection& c, uint32_t events, bool sending) {
   if ((events & (EPOLLIN | EPOLLHUP | EPOLLERR)) == 0) return true;
   switch (c.role) {
     case Role::kSubscriber:
-      return receive_messages(c);
+      return receive_messages(c, sending);
     case Role::kProbe:
       return receive_probe(c);
     case Role::kLoad:
@@ -402,7 +419,7 @@ int64_t Driver::next_due() const {
 
 // Sends what is due, as long as a connection is free; requests due after the window are never sent.
 bool Driver::dispatch_due(int64_t now) {
-  while (!free_.empty()) {
+  while (!free_.empty() && !subscribers_lag()) {
     const int64_t due = next_due();
     if (due > now || due >= window_end_) return true;
     Connection& c = *free_.front();
@@ -414,6 +431,17 @@ bool Driver::dispatch_due(int64_t now) {
     offer(c);
   }
   return true;
+}
+
+// How long a driver that spares its host may sleep. It wakes early, because a timer would make a request
+// late.
+int64_t Driver::sleep_ns(int64_t now) const {
+  constexpr int64_t kMillisecond = 1'000'000, kEarly = 200'000;
+  if (!options_.spares_host) return 0;
+  if (free_.empty()) return kMillisecond;
+  const int64_t window_edge = in_window_ ? window_end_ : timetable_start_ + to_ns(options_.warmup);
+  return std::clamp<int64_t>((std::min(next_due(), window_edge) - now - kEarly) / kMillisecond, 0, 100) *
+         kMillisecond;
 }
 
 // Polls without sleeping if the generator has a core of its own: a timer would make requests late. One that
@@ -434,12 +462,25 @@ bool Driver::open_loop() {
       end_window(now);
       return true;
     }
+    if (outstanding_ == 0) last_reply_ = now;
     // What is late does not wait for a tick.
     if (!options_.leave_cpu || now >= tick || next_due() < now - kTick) {
       if (!dispatch_due(now)) return false;
       if (now >= tick) tick = now + kTick;
     }
-    if (!poll_ns(options_.leave_cpu ? tick - now : 0, true)) return false;
+    if (!poll_ns(options_.leave_cpu ? tick - now : sleep_ns(now), true)) return false;
+    if (is_stopped() || has_met_error()) return true;
+    if (options_.spares_host && now - last_reply_ > to_ns(options_.drain) + kSecond)
+      return fail("the server stopped answering");
+  }
+}
+
+// The requests count as if they were answered now, in at most a thousand steps.
+void Driver::give_up_backlog(int64_t now) {
+  const double due = static_cast<double>(window_end_ - timetable_start_) / 1e9 * options_.rate;
+  const auto step = static_cast<uint64_t>(std::max(1.0, (due - static_cast<double>(issued_)) / 1000));
+  for (; next_due() < window_end_; issued_ += step) {
+    if (next_due() >= window_start_) result_->latency.record(now - next_due(), step);
   }
 }
 
@@ -447,19 +488,21 @@ bool Driver::open_loop() {
 // due in the window and found no free connection.
 bool Driver::drain() {
   const int64_t give_up = now_ns() + to_ns(options_.drain);
-  const auto backlog = [this] { return options_.rate > 0 && next_due() < window_end_; };
-  const auto messages_owed = [this] {
-    return options_.subscribers * workload_.publishes() * finished_ > result_->messages;
+  const auto backlog = [this] {
+    return options_.rate > 0 && next_due() < window_end_ && !is_stopped() && !has_met_error();
   };
-  while (outstanding_ > 0 || backlog() || messages_owed()) {
+  const int64_t catch_up_end = now_ns() + std::min(kSecond, to_ns(options_.drain) / 2);
+  while (outstanding_ > 0 || backlog() || (messages_owed() > 0 && !has_met_error())) {
     const int64_t now = now_ns();
     if (now >= give_up) break;
+    if (options_.spares_host && backlog() && now >= catch_up_end) give_up_backlog(now);
     if (backlog() && !dispatch_due(now)) return false;
     if (!poll(1, false)) return false;
   }
   result_->unanswered = outstanding_;
   for (; backlog(); issued_++) result_->unanswered++;
-  return outstanding_ > 0 || !messages_owed() || fail("messages did not reach the subscribers");
+  return outstanding_ > 0 || messages_owed() == 0 || has_met_error() ||
+         fail("messages did not reach the subscribers");
 }
 
 bool Driver::run(Result& result) {

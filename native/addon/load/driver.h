@@ -48,7 +48,7 @@ struct Result {
 
 class Driver {
  public:
-  // Once another thread sets `stop`, a closed loop sends nothing more, and drains.
+  // Once another thread sets `stop`, the driver sends nothing more, and drains.
   explicit Driver(const Options& options, const std::atomic<bool>* stop = nullptr);
   ~Driver();
   Driver(const Driver&) = delete;
@@ -89,7 +89,7 @@ class Driver {
   bool handle(Connection& c, uint32_t events, bool sending);
   ssize_t read_some(Connection& c);
   bool receive(Connection& c, bool sending);
-  bool receive_messages(Connection& c);
+  bool receive_messages(Connection& c, bool sending);
   bool receive_probe(Connection& c);
   bool ask_probe();
   bool poll(int timeout_ms, bool sending);
@@ -100,6 +100,10 @@ class Driver {
   int64_t next_due() const;
   bool dispatch_due(int64_t now);
   void offer(Connection& c);
+  int64_t sleep_ns(int64_t now) const;
+  uint64_t messages_owed() const;
+  bool subscribers_lag() const;
+  void give_up_backlog(int64_t now);
   bool drain();
   void begin_window(int64_t now);
   void end_window(int64_t now);
@@ -133,6 +137,7 @@ class Driver {
   int64_t timetable_start_ = 0;
   uint64_t issued_ = 0;
   std::deque<Connection*> free_;
+  std::vector<Connection*> held_;  // closed loop: publishers that wait for the subscribers
 };
 
 }  // namespace kvasir::load

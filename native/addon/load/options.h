@@ -35,7 +35,10 @@ struct Options {
   double login_seconds = 0;     // the limit for connecting, and for each reply until then; 0: none
   std::string tags;             // the values of __tag__, kTagBytes each
   bool stops_at_error = false;  // an error reply or a nil ends the load
-  std::string channel = "news";
+  // Publishers wait for subscribers that are behind. An open loop sleeps while no request is due, and gives
+  // up the requests that it has not sent a second after the window.
+  bool spares_host = false;
+  Command subscription{"SUBSCRIBE", "news"};
   std::vector<Command> probe;  // asked every probe_ms; empty: none
   double probe_ms = 10;
   std::vector<Weighted> mix;  // never empty; all of the same number of commands

@@ -75,8 +75,8 @@ struct Placeholder {
       out.data = true;
     } else if (name == "noise") {
       p.kind = Patch::Kind::kNoise;
-    } else if (name == "rand_int") {
-      p.kind = Patch::Kind::kKey;
+    } else if (name == "rand_int" || name == "same_int") {
+      p.kind = name == "rand_int" ? Patch::Kind::kKey : Patch::Kind::kSameKey;
       p.width = kDigits;
     } else if (name == "tag") {
       p.kind = Patch::Kind::kTag;
@@ -223,6 +223,9 @@ std::string_view Batch::prepare(size_t count, Numbers& numbers, uint64_t client,
       case Patch::Kind::kKey:
         put_number(end, key = numbers.key(), key_width);
         break;
+      case Patch::Kind::kSameKey:
+        put_number(end, key, key_width);
+        break;
       case Patch::Kind::kTag:
         if (!tags.empty()) tags.copy(end - kTagBytes, kTagBytes, key % (tags.size() / kTagBytes) * kTagBytes);
         break;
@@ -249,7 +252,7 @@ std::string_view Batch::prepare(size_t count, Numbers& numbers, uint64_t client,
 Workload::Workload(const std::vector<Weighted>& mix, size_t depth, std::string_view data, uint64_t seed)
     : replies_(static_cast<uint32_t>(mix[0].commands.size())) {
   for (const Command& c : mix[0].commands) {
-    if (strcasecmp(c[0].c_str(), "PUBLISH") == 0) publishes_++;
+    if (strcasecmp(c[0].c_str(), "PUBLISH") == 0 || strcasecmp(c[0].c_str(), "SPUBLISH") == 0) publishes_++;
   }
   if (mix.size() == 1) {
     batches_.resize(1);

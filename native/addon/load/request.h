@@ -6,6 +6,7 @@
 // Placeholders in an argument:
 //   __rand_int__      a key number, 12 digits as in valkey-benchmark, so "key:" and a number make a 16-byte
 //   key
+//   __same_int__      the __rand_int__ before it in the request
 //   __rand:LOW-HIGH__ a random number of that range, as wide as HIGH
 //   __serial__        16 digits, rising by one with every use
 //   __last+N__        N more than the __rand:…__ or __serial__ before it in the request, just as wide
@@ -46,7 +47,7 @@ bool parse_sequence(const std::vector<std::string>& words, std::vector<Command>&
 
 // A number to be written into a request.
 struct Patch {
-  enum class Kind : uint8_t { kKey, kRandom, kSerial, kLast, kClient, kNoise, kTag };
+  enum class Kind : uint8_t { kKey, kSameKey, kRandom, kSerial, kLast, kClient, kNoise, kTag };
   size_t at;     // offset of the first digit
   uint64_t low;  // kRandom: the smallest; kLast: what is added
   uint64_t span;

@@ -5,13 +5,14 @@ import { NodeError } from '../../client/errors.js';
 import { countedMemory, megabytes } from '../../client/room.js';
 import type { Plan } from './options.js';
 import type { Primary } from './target.js';
+import { subscribersOf } from './workloads.js';
 
 /** The share of a memory limit that the benchmark stays below. */
 const FULLEST = 0.9;
 /** The connections that are left to other clients. */
 const SPARE_CLIENTS = 5;
-/** A key's name, deadline and entry, with room to spare. */
-const KEY_BYTES = 160;
+/** A request or reply without its value, with room to spare. */
+const REQUEST_BYTES = 160;
 /** The buffers of an idle connection. */
 const CLIENT_BYTES = 48 << 10;
 /** Unsent output for replicas and for subscribers, well below the default limits at which they are disconnected. */
@@ -20,7 +21,8 @@ const MAX_SUBSCRIBER_BYTES = 8 << 20;
 
 /** What is still to come. */
 export interface Demand {
-  readonly keys: number;
+  /** Of the data. */
+  readonly bytes: number;
   readonly clients: number;
 }
 
@@ -32,8 +34,18 @@ interface Limit {
 
 const figure = (info: Fields, name: string): number => Number(info[name] ?? 0);
 
-const buffersOf = (clients: number, plan: Plan): number =>
-  clients * (CLIENT_BYTES + 2 * Math.max(...plan.pipeline) * (KEY_BYTES + plan.valueSize));
+/** Buffers double as they grow. A subscriber may be behind by twice what the publishers have in flight. */
+function buffersOf(clients: number, plan: Plan): number {
+  const inFlight = Math.max(...plan.pipeline) * (REQUEST_BYTES + plan.valueSize);
+  return clients * (CLIENT_BYTES + 2 * (1 + subscribersOf(plan)) * inFlight);
+}
+
+/** The connections that are free for ordinary clients, such as the benchmark's. */
+function freeClientsOf({ reservedClients }: Primary, info: Fields): number {
+  const free = Number(info.maxclients ?? Infinity) - figure(info, 'connected_clients');
+  const unusedReserve = Math.max(0, reservedClients - figure(info, 'connected_priority_clients'));
+  return Math.max(0, free - unusedReserve - SPARE_CLIENTS);
+}
 
 function limitsOf(
   { info: before, db, clientMemory }: Primary,
@@ -41,8 +53,7 @@ function limitsOf(
   plan: Plan,
   demand: Demand,
 ): Limit[] {
-  // Allocators round a size up by at most a quarter, and buffers double as they grow.
-  const data = demand.keys * (KEY_BYTES + 1.25 * plan.valueSize);
+  const data = demand.bytes;
   const buffers = buffersOf(demand.clients, plan);
   const backlog =
     info.repl_backlog_active === '1'
@@ -92,9 +103,14 @@ export function dangerOf(primary: Primary, info: Fields, plan: Plan, demand: Dem
     return 'its replicas cannot keep up. Lower --pipeline or --value-size, or measure --commands get.';
   if (growth('mem_clients_normal') > buffersOf(plan.clients, plan) + MAX_SUBSCRIBER_BYTES)
     return 'its other clients cannot keep up, such as subscribers to its events.';
-  const freeClients = Number(info.maxclients ?? Infinity) - figure(info, 'connected_clients') - SPARE_CLIENTS;
-  if (demand.clients > Math.max(0, freeClients))
-    return `its maxclients leaves room for ${counted(Math.max(0, freeClients), 'client')}. Lower --clients.`;
+  if (growth('mem_cluster_links') > MAX_REPLICA_BYTES)
+    return 'its cluster bus cannot keep up. Lower --pipeline or --value-size, or give --rate.';
+  if (growth('rejected_connections') > 0) return 'it has refused a connection. Lower --clients.';
+  const freeClients = freeClientsOf(primary, info);
+  if (demand.clients > freeClients) {
+    const reserve = primary.reservedClients > 0 ? ' beside maxclients-reserved' : '';
+    return `its maxclients leaves room for ${counted(freeClients, 'client')}${reserve}, and the load has ${demand.clients}. Lower --clients.`;
+  }
   const limit = limitsOf(primary, info, plan, demand).find(({ free, needed }) => needed > free);
   if (limit === undefined) return null;
   if (limit.free < 0) return `it has reached ${limit.name}.`;
@@ -108,7 +124,7 @@ export function dangerOf(primary: Primary, info: Fields, plan: Plan, demand: Dem
 export async function requireSafe(
   primary: Primary,
   plan: Plan,
-  demand: Demand = { keys: 0, clients: 0 },
+  demand: Demand = { bytes: 0, clients: 0 },
 ): Promise<Fields> {
   const info = await primary.node.info();
   const danger = dangerOf(primary, info, plan, demand);

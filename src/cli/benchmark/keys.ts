@@ -10,9 +10,10 @@ import { parseAddress } from '../../client/address.js';
 import type { Argument } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
 import { openAddon } from '../../native/addon.js';
+import type { Dataset } from './datasets.js';
 import { Node } from './node.js';
-import type { LoadCommand } from './options.js';
 import type { Primary } from './target.js';
+import type { Names } from './workloads.js';
 
 const BATCH_KEYS = 1000;
 const BATCH_BYTES = 1 << 20;
@@ -37,6 +38,8 @@ export function newNaming(ttlSeconds: number): Naming {
   return { prefix: `kvasir-benchmark:${randomBytes(4).toString('hex')}:`, ttlSeconds, tags };
 }
 
+export const tagsOf = ({ slots }: Primary, { tags }: Naming): string[] => slots.map((slot) => tags[slot]!);
+
 /** A deletion, and where to send it. */
 interface Deletion {
   readonly key: string;
@@ -44,23 +47,43 @@ interface Deletion {
   readonly isAsking?: boolean;
 }
 
+/** One dataset on one primary. */
 export class Keys {
-  readonly tags: readonly string[];
-  /** The keys below this number may exist. */
+  readonly count: number;
+  /** At most as many as were asked for, because all keys have the same number. */
+  readonly items: number;
+  /** The items below this number may exist. */
   written = 0;
+  readonly #perKey: number;
+  readonly #prefix: string;
+  readonly #tags: readonly string[];
 
   constructor(
     readonly primary: Primary,
-    readonly count: number,
+    readonly dataset: Dataset,
+    items: number,
     private readonly naming: Naming,
   ) {
-    this.tags = primary.slots.map((slot) => naming.tags[slot]!);
+    this.count = Math.ceil(items / dataset.maxPerKey);
+    this.#perKey = Math.floor(items / this.count);
+    this.items = this.count * this.#perKey;
+    this.#prefix = naming.prefix + dataset.infix;
+    this.#tags = tagsOf(primary, naming);
   }
 
   /** For the generator, which makes the same names as #name(). */
-  template(command: LoadCommand): string[] {
-    const key = `${this.naming.prefix}__rand_int__{__tag__}`;
-    return command === 'GET' ? ['GET', key] : this.#set(key, '__data__');
+  get templates(): Pick<Names, 'key' | 'sameKey' | 'perKey'> {
+    return {
+      key: `${this.#prefix}__rand_int__{__tag__}`,
+      sameKey: `${this.#prefix}__same_int__{__tag__}`,
+      perKey: this.#perKey,
+    };
+  }
+
+  /** The memory that the unwritten items may take. Allocators round a size up by at most a quarter. */
+  bytesToCome(valueSize: number): number {
+    const { overhead, hasValue } = this.dataset;
+    return (this.items - this.written) * (overhead + (hasValue ? 1.25 * valueSize : 0));
   }
 
   /** A server that would not let them be removed must get no keys. This one does not exist yet. @throws NodeError */
@@ -75,14 +98,26 @@ export class Keys {
   async writeBatch(valueSize: number): Promise<void> {
     const { node } = this.primary;
     const connection = await node.connect();
-    const size = Math.min(this.count - this.written, BATCH_KEYS, Math.ceil(BATCH_BYTES / valueSize));
+    const size = Math.min(this.items - this.written, BATCH_KEYS, Math.ceil(BATCH_BYTES / valueSize));
     const text = randomBytes(size * valueSize).toString('base64');
+    const perKey = this.#perKey;
     const requests = Array.from({ length: size }, (_, i) =>
-      this.#set(this.#name(this.written + i), text.slice(i * valueSize, (i + 1) * valueSize)),
-    );
+      this.dataset.write({
+        key: this.#name(Math.floor((this.written + i) / perKey)),
+        index: (this.written + i) % perKey,
+        perKey,
+        value: text.slice(i * valueSize, (i + 1) * valueSize),
+        ttl: `${this.naming.ttlSeconds}`,
+      }),
+    ).flat();
     this.written += size;
-    const refusal = (await connection.requestAll(requests)).find((reply) => reply instanceof ReplyError);
-    if (refusal !== undefined) throw new NodeError(node.name, `SET was answered ${refusal.message}`);
+    const replies = await connection.requestAll(requests);
+    const refused = replies.findIndex((reply) => reply instanceof ReplyError);
+    if (refused >= 0)
+      throw new NodeError(
+        node.name,
+        `${requests[refused]![0]} was answered ${(replies[refused] as ReplyError).message}`,
+      );
   }
 
   /** Follows the keys whose slots have moved. @throws NodeError */
@@ -97,8 +132,10 @@ export class Keys {
       return others.get(where)!;
     };
     try {
-      for (let first = 0; first < this.written; first += BATCH_KEYS) {
-        const length = Math.min(BATCH_KEYS, this.written - first);
+      const written = Math.ceil(this.written / this.#perKey);
+      const batch = Math.ceil(BATCH_KEYS / this.#perKey);
+      for (let first = 0; first < written; first += batch) {
+        const length = Math.min(batch, written - first);
         let left: Deletion[] = Array.from({ length }, (_, i) => ({ key: this.#name(first + i), node }));
         for (let attempt = 0; left.length > 0; attempt++) {
           if (attempt === MAX_ATTEMPTS)
@@ -113,11 +150,7 @@ export class Keys {
   }
 
   #name(number: number): string {
-    return `${this.naming.prefix}${`${number}`.padStart(12, '0')}{${this.tags[number % this.tags.length]}}`;
-  }
-
-  #set(key: string, value: string): string[] {
-    return ['SET', key, value, 'EX', `${this.naming.ttlSeconds}`];
+    return `${this.#prefix}${`${number}`.padStart(12, '0')}{${this.#tags[number % this.#tags.length]}}`;
   }
 }
 

@@ -38,7 +38,9 @@ export class Node {
     const { address, access, db } = this.location;
     const connection = await Connection.open(address, access);
     try {
-      this.#selects = db !== undefined && (await connection.request(['SELECT', db])) === 'OK';
+      const reply = db === undefined ? null : await connection.request(['SELECT', db]);
+      this.#selects = reply === 'OK';
+      if (reply instanceof ReplyError && reply.code === 'NOAUTH') throw this.#lacksPassword();
       // This decides whether the refusal matters.
       if (db !== undefined && !this.#selects) await selectDatabase(connection, db);
     } catch (error) {
@@ -54,11 +56,19 @@ export class Node {
     const connection = await this.connect();
     const reply = await connection.request(['INFO']);
     if (reply instanceof ReplyError) {
+      if (reply.code === 'NOAUTH') throw this.#lacksPassword();
       const refusal = describeRefusal(['INFO'], reply);
       throw new NodeError(this.name, refusal ? `cannot watch its memory without ${refusal}.` : reply.message);
     }
     const info = parseInfo(String(reply));
     return info.kvasir_version === undefined ? info : { ...info, ...(await readInfo(connection, 'dbstats')) };
+  }
+
+  #lacksPassword(): NodeError {
+    return new NodeError(
+      this.name,
+      'it needs a password (NOAUTH). Give it with --askpass, in KVASIR_PASSWORD, with -a, or as valkey://:PASSWORD@HOST:PORT.',
+    );
   }
 
   close(): void {

@@ -6,12 +6,13 @@ import {
   NOISY_WAIT,
   type Ratio,
   ratioOf,
+  VERDICT_ROUNDS,
   type Verdict,
   verdictOf,
 } from './statistics.js';
 
-/** Two rounds of equal servers agree half of the time. */
-export const VERDICT_ROUNDS = 3;
+/** A server that serves less than this share of --rate has fallen behind. */
+const KEPT_UP = 0.9;
 /** A thread of the generator that is this busy could not have sent more. */
 const SATURATED = 0.9;
 
@@ -49,16 +50,19 @@ export interface Figure {
   readonly comparison: (Ratio & { readonly verdict: Verdict | null }) | null;
 }
 
-export interface LoadResult extends Load, Readonly<Record<Metric, Figure>> {
-  /** By server, and then by round. */
-  readonly rounds: readonly (readonly Sample[])[];
-}
+export type LoadResult = Load &
+  Readonly<Record<Metric, Figure>> & {
+    /** By server, and then by round. */
+    readonly rounds: readonly (readonly Sample[])[];
+  };
 
 export interface Results {
   readonly plan: Plan;
   readonly servers: readonly ServerDescription[];
-  /** Measured once. */
-  readonly bytesPerKey: Figure;
+  /** Of the strings, measured once. Null if no load uses strings. */
+  readonly bytesPerKey: Figure | null;
+  /** The same for the other data, by what they consist of, such as `job`. */
+  readonly bytesPerItem: Readonly<Record<string, Figure>>;
   readonly loads: readonly LoadResult[];
   readonly notes: readonly string[];
 }
@@ -89,10 +93,11 @@ export function labelsOf(servers: readonly ServerDescription[]): string[] {
   );
 }
 
-/** Says where the figures are the generator's or its host's rather than the server's. */
+/** Says where the figures are the generator's or its host's rather than the server's, and where `rate` was not reached. */
 export function generatorNotes(
   servers: readonly ServerDescription[],
   loads: readonly LoadResult[],
+  rate: number | null,
 ): string[] {
   const exceeds = (
     samples: readonly Sample[],
@@ -100,6 +105,14 @@ export function generatorNotes(
     share: number,
   ): boolean => median(samples.map((sample) => sample[field])) > share;
   const notes = labelsOf(servers).flatMap((label, side) => {
+    // The generator polls between requests, so it is always busy at a high rate.
+    if (rate !== null) {
+      const behind = loads.filter((load) => load.rate.medians[side]! < KEPT_UP * rate);
+      return behind.length === 0
+        ? []
+        : `${label}, or the generator, did not reach --rate in: ${behind.map(titleOf).join('; ')}. ` +
+            'Those latencies would go on growing in a longer round.';
+    }
     const limited = loads.filter(({ rounds }) => exceeds(rounds[side]!, 'generatorBusy', SATURATED));
     return limited.length === 0
       ? []

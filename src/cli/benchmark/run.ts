@@ -4,28 +4,42 @@ import { counted } from '../../base/counted.js';
 import { withoutControls } from '../../base/printable.js';
 import { ToolError } from '../../client/errors.js';
 import { megabytes } from '../../client/room.js';
-import { accessArguments, parseServerWithDatabase, withAskedPassword } from '../access.js';
+import { accessArguments, withAskedPassword } from '../access.js';
 import { STOP_SIGNALS } from '../interruption.js';
 import { Progress, processScreen } from '../report.js';
 import { type Naming, newNaming } from './keys.js';
 import type { Location } from './node.js';
 import { type BenchmarkOptions, loadsOf, type Plan, titleOf } from './options.js';
 import { startOwnServers } from './own-servers.js';
-import { figureOf, generatorNotes, type LoadResult, type Results, summarize } from './results.js';
+import {
+  type Figure,
+  figureOf,
+  generatorNotes,
+  type LoadResult,
+  type Results,
+  summarize,
+} from './results.js';
 import { compareSettings, describeServer } from './settings.js';
 import { Side } from './side.js';
 import { sampleRounds } from './statistics.js';
 import { formatResults } from './table.js';
 import {
+  locationOf,
+  type Named,
+  namedByOptions,
   openTarget,
-  parseTarget,
+  parseNamed,
   requireDistinct,
   requireEmpty,
   type Target,
   withoutNeedlessPassword,
 } from './target.js';
+import { datasetsOf } from './workloads.js';
 
 const MAX_DEFAULT_THREADS = 8;
+/** Threads keep their own timetables, so more of them than a rate needs would send in bursts. */
+const RATE_PER_THREAD = 25_000;
+const MIN_ROUND_REQUESTS = 10;
 /** The generator and the server may each have to hold all requests in flight. */
 const MAX_BYTES_IN_FLIGHT = 1 << 30;
 
@@ -40,16 +54,24 @@ function showProgress(total: number, unit: string): Progress {
 }
 
 function planOf(options: BenchmarkOptions): Plan {
-  const { commands, pipeline, clients, keys, valueSize, rounds, seconds } = options;
+  const { workload: workloads = [], rate = null, clients, keys, valueSize, rounds, seconds } = options;
+  const commands = options.commands ?? (workloads.length > 0 ? [] : ['GET', 'SET']);
+  const pipeline = options.pipeline ?? (workloads.length > 0 || rate !== null ? [1] : [1, 32]);
+  if (rate !== null && rate * seconds < MIN_ROUND_REQUESTS)
+    throw new ToolError(`A round needs at least ${MIN_ROUND_REQUESTS} requests. Raise --rate or --seconds.`);
   const inFlight = clients * Math.max(...pipeline) * (valueSize + 100);
   if (inFlight > MAX_BYTES_IN_FLIGHT)
     throw new ToolError(
       `${megabytes(inFlight)} would be in flight, and the limit is 1 GB. Lower --clients, --pipeline or --value-size.`,
     );
-  const threads = options.threads ?? Math.min(MAX_DEFAULT_THREADS, Math.ceil(availableParallelism() / 2));
+  const needed = rate === null ? MAX_DEFAULT_THREADS : Math.ceil(rate / RATE_PER_THREAD);
+  const threads =
+    options.threads ?? Math.min(MAX_DEFAULT_THREADS, needed, Math.ceil(availableParallelism() / 2));
   return {
     commands,
+    workloads,
     pipeline,
+    rate,
     clients,
     threads: Math.min(threads, clients),
     keys,
@@ -64,23 +86,24 @@ const ttlOf = (plan: Plan, sides: number): number =>
   Math.ceil(
     300 +
       sides *
-        ((plan.keys * (plan.valueSize + 1000)) / 1e7 +
-          loadsOf(plan).length * plan.rounds * (2 * plan.seconds + 10)),
+        ((datasetsOf(plan).length * plan.keys * (plan.valueSize + 1000)) / 1e7 +
+          loadsOf(plan).length * plan.rounds * (2 * plan.seconds + 11)),
   );
 
-async function locate(servers: readonly string[], given: BenchmarkOptions): Promise<Location[]> {
+async function locate(texts: readonly string[], given: BenchmarkOptions): Promise<Location[]> {
+  const servers = [...namedByOptions(given), ...texts.map(parseNamed)];
   if (servers.length > 2)
     throw new ToolError('Name at most two servers. For a cluster, name one of its nodes.');
-  if (servers.length === 0 && accessArguments(given).length > 0)
-    throw new ToolError('Users, passwords and TLS options need the URL of a server.');
+  if (servers.length === 0 && (accessArguments(given).length > 0 || given.db !== undefined))
+    throw new ToolError('Users, passwords, databases and TLS options need the URL of a server.');
   if (servers.length > 0 && given.persistence !== undefined)
     throw new ToolError(
       '--persistence is for the servers that kvasir benchmark starts. It changes no other.',
     );
   const options = await withAskedPassword(given);
-  const locations = servers.map((text) => parseTarget(text, options));
-  const isGiven = (text: string): boolean =>
-    Boolean(options.user) || (options.password ?? parseServerWithDatabase(text).password) !== undefined;
+  const locations = servers.map((server) => locationOf(server, options));
+  const isGiven = ({ password }: Named): boolean =>
+    Boolean(options.user) || (options.password ?? password) !== undefined;
   return Promise.all(locations.map((one, i) => (isGiven(servers[i]!) ? one : withoutNeedlessPassword(one))));
 }
 
@@ -99,10 +122,18 @@ function watchSignals(): AbortSignal {
 async function measure(sides: readonly Side[], plan: Plan, notes: readonly string[]): Promise<Results> {
   const servers = await Promise.all(sides.map(({ target }) => describeServer(target)));
   for (const { product, address } of servers) say(`${product} at ${address}`);
-  let progress = showProgress(sides.length * plan.keys, 'keys');
+  let progress = showProgress(
+    sides.reduce((sum, { items }) => sum + items, 0),
+    'items',
+  );
   try {
-    const memory: (number | null)[][] = [];
-    for (const side of sides) memory.push([await side.fill((keys) => progress.advance(keys))]);
+    const bytesPer: Record<string, Figure> = {};
+    for (const dataset of datasetsOf(plan)) {
+      const memory: (number | null)[][] = [];
+      for (const side of sides) memory.push([await side.fill(dataset, (items) => progress.advance(items))]);
+      bytesPer[dataset.noun] = figureOf('lower', memory);
+    }
+    const { key: bytesPerKey = null, ...bytesPerItem } = bytesPer;
     progress.end();
     progress = showProgress(sides.length * loadsOf(plan).length * plan.rounds, 'rounds');
     const loads: LoadResult[] = [];
@@ -118,9 +149,10 @@ async function measure(sides: readonly Side[], plan: Plan, notes: readonly strin
     return {
       plan,
       servers,
-      bytesPerKey: figureOf('lower', memory),
+      bytesPerKey,
+      bytesPerItem,
       loads,
-      notes: [...notes, ...compareSettings(servers), ...generatorNotes(servers, loads)],
+      notes: [...notes, ...compareSettings(servers), ...generatorNotes(servers, loads, plan.rate)],
     };
   } finally {
     progress.end();

@@ -6,19 +6,23 @@ import { NodeError, ToolError } from '../../client/errors.js';
 import { countedMemory } from '../../client/room.js';
 import { openAddon } from '../../native/addon.js';
 import type { LoadOutcome, LoadThread } from '../../native/benchmark.js';
+import type { Dataset } from './datasets.js';
 import { requireSafe } from './guard.js';
 import { Keys, type Naming } from './keys.js';
 import { type Load, type Plan, shareOf } from './options.js';
 import type { Sample } from './results.js';
 import type { Target } from './target.js';
+import { connectionsOf, type Share, threadsOf } from './threads.js';
+import { datasetsOf } from './workloads.js';
 
 /** How often the servers are checked under load. */
 const WATCH_MS = 100;
 /** With replicas, whose buffers grow as fast as the load writes. */
 const REPLICATED_WATCH_MS = 20;
+/** At a fixed rate, a check is due after this much load, or else this long. More checks would distort the CPU time. */
+const PER_WATCH = { requests: 10_000, bytes: 1 << 20, ms: 5000 };
 /** The longest wait for a save, an AOF rewrite or the replicas after a round. */
 const SETTLE_MS = 10_000;
-const WARMUP_SHARE = 0.1;
 const CPU_FIELDS = ['used_cpu_sys', 'used_cpu_user', 'used_cpu_sys_children', 'used_cpu_user_children'];
 
 const sumOver = (infos: readonly Fields[], figure: (info: Fields) => number): number =>
@@ -34,16 +38,21 @@ const isBusy = (info: Fields): boolean =>
 /** Null if the server does not report the figure, or if it has not grown. */
 const measured = (value: number): number | null => (value > 0 ? value : null);
 
+function msBetweenWatches({ rate, valueSize }: Plan): number {
+  if (rate === null) return 0;
+  return Math.min(PER_WATCH.ms, (1000 * Math.min(PER_WATCH.requests, PER_WATCH.bytes / valueSize)) / rate);
+}
+
 export class Side {
   /** The server may still run requests of the load, and so write keys after their removal. */
   hasUnanswered = false;
-  readonly #keys: readonly Keys[];
+  readonly #shares: readonly Share[];
 
   /** @throws ToolError */
   constructor(
     readonly target: Target,
     private readonly plan: Plan,
-    naming: Naming,
+    private readonly naming: Naming,
     private readonly signal: AbortSignal,
   ) {
     const { length } = target.primaries;
@@ -51,35 +60,49 @@ export class Side {
       throw new ToolError(
         `${target.name} has ${length} primaries, so --clients and --keys must be at least that.`,
       );
-    this.#keys = target.primaries.map(
-      (primary, i) => new Keys(primary, shareOf(plan.keys, length, i), naming),
-    );
+    this.#shares = target.primaries.map((primary, i) => {
+      const clients = shareOf(plan.clients, length, i);
+      return {
+        primary,
+        clients,
+        threads: Math.min(clients, Math.max(1, shareOf(plan.threads, length, i))),
+        keys: datasetsOf(plan).map(
+          (dataset) => new Keys(primary, dataset, shareOf(plan.keys, length, i), naming),
+        ),
+      };
+    });
+  }
+
+  /** The number of items that fill() writes for all datasets. */
+  get items(): number {
+    return this.#shares.flatMap(({ keys }) => keys).reduce((sum, { items }) => sum + items, 0);
   }
 
   /** Writes nothing. @throws NodeError */
   async requireReady(): Promise<void> {
-    for (const [i, keys] of this.#keys.entries()) {
+    for (const share of this.#shares) {
       // This also makes an unused database appear in INFO, with its limit.
-      await keys.requireRemovable();
-      await requireSafe(keys.primary, this.plan, { keys: keys.count, clients: this.#clientsOf(i) });
+      for (const keys of share.keys) await keys.requireRemovable();
+      await this.#requireRoom(share, connectionsOf(share, this.plan));
     }
   }
 
-  /** Returns the bytes of memory per key. @throws NodeError */
-  async fill(onProgress: (keys: number) => void): Promise<number | null> {
+  /** Returns the bytes of memory per item. @throws NodeError */
+  async fill(dataset: Dataset, onProgress: (items: number) => void): Promise<number | null> {
     const before = await this.#watch();
-    for (const keys of this.#keys) {
-      while (keys.written < keys.count) {
+    let items = 0;
+    for (const share of this.#shares) {
+      const keys = share.keys.find((one) => one.dataset === dataset)!;
+      items += keys.items;
+      while (keys.written < keys.items) {
         this.signal.throwIfAborted();
         const { written } = keys;
-        await requireSafe(keys.primary, this.plan, { keys: keys.count - written, clients: 0 });
+        await this.#requireRoom(share, 0);
         await keys.writeBatch(this.plan.valueSize);
         onProgress(keys.written - written);
       }
     }
-    return measured(
-      (sumOver(await this.#settle(), dataMemory) - sumOver(before, dataMemory)) / this.plan.keys,
-    );
+    return measured((sumOver(await this.#settle(), dataMemory) - sumOver(before, dataMemory)) / items);
   }
 
   /** @throws ToolError if any request was not served */
@@ -109,46 +132,28 @@ export class Side {
 
   /** Tries every primary. Returns the failures. */
   async removeKeys(): Promise<string[]> {
-    const outcomes = await Promise.allSettled(this.#keys.map((keys) => keys.remove()));
-    return outcomes.flatMap((outcome) =>
+    const outcomes = await Promise.allSettled(
+      this.#shares.flatMap(({ keys }) => keys).map((keys) => keys.remove()),
+    );
+    const failures = outcomes.flatMap((outcome) =>
       outcome.status === 'rejected' ? (outcome.reason as Error).message : [],
     );
+    return [...new Set(failures)];
   }
 
-  #clientsOf(primary: number): number {
-    return shareOf(this.plan.clients, this.#keys.length, primary);
+  async #requireRoom({ primary, keys }: Share, clients: number): Promise<void> {
+    const bytes = keys.reduce((sum, one) => sum + one.bytesToCome(this.plan.valueSize), 0);
+    await requireSafe(primary, this.plan, { bytes, clients });
   }
 
-  /** A thread serves one primary, so each primary gets at least one. */
-  async #threadsOf(
-    { command, pipeline }: Load,
-    round: number,
-  ): Promise<{ name: string; thread: LoadThread }[]> {
-    const { threads, valueSize, seconds } = this.plan;
+  async #threadsOf(load: Load, round: number): Promise<{ name: string; thread: LoadThread }[]> {
     const all: { name: string; thread: LoadThread }[] = [];
-    for (const [i, keys] of this.#keys.entries()) {
-      const { node } = keys.primary;
-      const { ip, address, access } = await node.connect();
-      const count = Math.min(this.#clientsOf(i), Math.max(1, shareOf(threads, this.#keys.length, i)));
-      for (let part = 0; part < count; part++) {
-        const thread: LoadThread = {
-          ip,
-          port: address.port,
-          login: node.login,
-          clients: shareOf(this.#clientsOf(i), count, part),
-          pipeline,
-          command: keys.template(command),
-          keys: keys.count,
-          tags: keys.tags.join(''),
-          valueSize,
-          seed: round * 2 ** 16 + all.length,
-          warmupSeconds: WARMUP_SHARE * seconds,
-          seconds,
-          timeoutSeconds: access.timeoutMs / 1000,
-        };
-        all.push({ name: node.name, thread });
-      }
-    }
+    for (const share of this.#shares)
+      for (const thread of await threadsOf(share, load, this.plan, this.naming))
+        all.push({
+          name: share.primary.node.name,
+          thread: { ...thread, seed: round * 2 ** 16 + all.length },
+        });
     return all;
   }
 
@@ -161,10 +166,12 @@ export class Side {
     this.signal.addEventListener('abort', stop);
     const isReplicated = this.target.primaries.some(({ info }) => Number(info.connected_slaves) > 0);
     try {
-      while (true) {
+      for (let watchedMs = monotonicMs(); ;) {
         await sleep(isReplicated ? REPLICATED_WATCH_MS : WATCH_MS, null, { signal: this.signal });
         const outcome = addon.loadOutcome(load);
         if (outcome !== undefined) return outcome;
+        if (monotonicMs() - watchedMs < msBetweenWatches(this.plan)) continue;
+        watchedMs = monotonicMs();
         await this.#watch();
       }
     } finally {

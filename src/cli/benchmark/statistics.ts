@@ -1,4 +1,4 @@
-/** How servers (the "sides") take turns, and how their rounds are compared. `npm run bench` uses the same rules. */
+/** How servers (the "sides") take turns, and how their rounds are compared. `npm run bench` shares all but the verdict. */
 
 /** The direction in which a figure is better. */
 export type Better = 'higher' | 'lower';
@@ -7,6 +7,8 @@ export type Verdict = 'win' | 'tie' | 'loss';
 export type Rounds = readonly number[];
 
 export const MARGIN_PERCENT = 5;
+export const CONFIDENCE_PERCENT = 99;
+export const VERDICT_ROUNDS = 3;
 /** A measurement is disturbed if a thread waited for a core for more than this share of the time. */
 export const NOISY_WAIT = 0.05;
 
@@ -55,18 +57,31 @@ export function ratioOf(ours: Rounds, theirs: Rounds): Ratio {
   };
 }
 
-/** Rounds are compared in pairs. After a failed round the pairs are unknown, so each is compared with all. */
-function isAlwaysAbove(high: Rounds, low: Rounds): boolean {
-  return high.length === low.length
-    ? high.every((value, round) => value > low[round]!)
-    : Math.min(...high) > Math.max(...low);
-}
+/** Student's t for a two-sided interval of CONFIDENCE_PERCENT, from this many rounds on. */
+const T_BY_ROUNDS = [
+  [3, 9.925],
+  [4, 5.841],
+  [5, 4.604],
+  [6, 4.032],
+  [7, 3.707],
+  [8, 3.5],
+  [10, 3.25],
+  [15, 2.977],
+  [30, 2.756],
+] as const;
 
-/** A tie, unless every round agrees and the medians differ by the margin. Both servers need at least one round. */
+/**
+ * A tie, unless the whole confidence interval of the rounds' ratio lies beyond the margin. The interval covers the noise of
+ * single rounds. The margin covers what differs between two processes of one program, which more rounds do not average out.
+ * Both servers have the same number of positive figures, at least VERDICT_ROUNDS.
+ */
 export function verdictOf(better: Better, ours: Rounds, theirs: Rounds): Verdict {
-  const difference = median(ours) - median(theirs);
-  if (100 * Math.abs(difference) < MARGIN_PERCENT * median(theirs)) return 'tie';
-  if (isAlwaysAbove(ours, theirs)) return better === 'higher' ? 'win' : 'loss';
-  if (isAlwaysAbove(theirs, ours)) return better === 'lower' ? 'win' : 'loss';
-  return 'tie';
+  const logs = ours.map((value, round) => Math.log(value / theirs[round]!));
+  const rounds = logs.length;
+  const mean = logs.reduce((sum, log) => sum + log, 0) / rounds;
+  const variance = logs.reduce((sum, log) => sum + (log - mean) ** 2, 0) / (rounds - 1);
+  const [, t] = T_BY_ROUNDS.findLast(([least]) => rounds >= least)!;
+  const isClear = Math.abs(mean) - t * Math.sqrt(variance / rounds) > Math.log1p(MARGIN_PERCENT / 100);
+  if (!isClear) return 'tie';
+  return mean > 0 === (better === 'higher') ? 'win' : 'loss';
 }

@@ -1,8 +1,8 @@
 /** The results of a benchmark for a reader. The table is valid Markdown. */
 import { counted } from '../../base/counted.js';
 import { titleOf } from './options.js';
-import { type Figure, labelsOf, type Metric, type Results, VERDICT_ROUNDS } from './results.js';
-import { MARGIN_PERCENT } from './statistics.js';
+import { type Figure, labelsOf, type Metric, type Results } from './results.js';
+import { CONFIDENCE_PERCENT, MARGIN_PERCENT, VERDICT_ROUNDS } from './statistics.js';
 
 const TITLES: Readonly<Record<Metric, string>> = {
   rate: 'requests/s',
@@ -33,7 +33,7 @@ function formatRows([header, ...rows]: readonly (readonly string[])[]): string {
   return [header!, rule, ...rows].map(line).join('\n');
 }
 
-export function formatResults({ plan, servers, loads, bytesPerKey, notes }: Results): string {
+export function formatResults({ plan, servers, loads, bytesPerKey, bytesPerItem, notes }: Results): string {
   const labels = labelsOf(servers);
   const isComparison = labels.length === 2;
   const table = formatRows([
@@ -45,15 +45,21 @@ export function formatResults({ plan, servers, loads, bytesPerKey, notes }: Resu
         ...cellsOf(load[metric], plan.rounds),
       ]),
     ),
-    ['Memory', 'bytes/key', ...cellsOf(bytesPerKey, 1)],
+    ...Object.entries({ ...(bytesPerKey && { key: bytesPerKey }), ...bytesPerItem }).map(
+      ([noun, figure], i) => [i === 0 ? 'Memory' : '', `bytes/${noun}`, ...cellsOf(figure, 1)],
+    ),
   ]);
+  const data =
+    plan.workloads.length === 0 ? counted(plan.keys, 'key') : `${counted(plan.keys, 'item')} of each kind`;
+  const pace =
+    plan.rate === null ? '' : `, ${plan.rate} requests a second with latencies from when each was due`;
   const method =
-    `${counted(plan.keys, 'key')} with a TTL and values of ${plan.valueSize} B, ${counted(plan.clients, 'client')}; ` +
+    `${data} with a TTL and values of ${plan.valueSize} B, ${counted(plan.clients, 'client')}${pace}; ` +
     `medians of ${counted(plan.rounds, 'round')} of ${plan.seconds} s.`;
   const legend =
     plan.rounds < VERDICT_ROUNDS
       ? `A verdict needs at least ${VERDICT_ROUNDS} rounds.`
-      : `Verdicts are for ${labels[0]}: a tie, unless every round agrees and the medians differ by ${MARGIN_PERCENT}%.`;
+      : `Verdicts are for ${labels[0]}: a tie, unless the rounds show a difference of over ${MARGIN_PERCENT}% with ${CONFIDENCE_PERCENT}% confidence.`;
   const remarks = [...(isComparison ? [legend] : []), ...notes].map((note) => `- ${note}\n`).join('');
   return `${method}\n\n${table}\n${remarks && `\n${remarks}`}`;
 }

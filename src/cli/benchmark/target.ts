@@ -4,8 +4,8 @@ import { type Fields, hidesDatabases, keyCount, parseFields } from '../../base/i
 import { SLOTS } from '../../base/slots.js';
 import { isReplica, parseNodes } from '../../client/cluster/nodes-text.js';
 import { NodeError, ToolError } from '../../client/errors.js';
-import { requireDataServer } from '../../client/info.js';
-import { type AccessOptions, endpointOf, parseServerWithDatabase, withoutCredentials } from '../access.js';
+import { readSetting, requireDataServer } from '../../client/info.js';
+import { endpointOf, parseServerWithDatabase, type ServerOptions, withoutCredentials } from '../access.js';
 import { needsPassword } from '../import/endpoint.js';
 import { type Location, Node } from './node.js';
 
@@ -18,6 +18,8 @@ export interface Primary {
   readonly db: number | undefined;
   /** maxmemory-clients in bytes. 0 if there is none, or the server does not tell. */
   readonly clientMemory: number;
+  /** The part of maxclients that is kept for priority-subnets. 0 if the server does not tell. */
+  readonly reservedClients: number;
 }
 
 export interface Target {
@@ -26,17 +28,38 @@ export interface Target {
   readonly primaries: readonly Primary[];
 }
 
-/** @throws ToolError, which does not repeat a URL because it may hold a password */
-export function parseTarget(text: string, options: AccessOptions): Location {
-  const server = parseServerWithDatabase(text);
+/** A server as the user has named it. */
+export type Named = Partial<ServerOptions>;
+
+/** A path names a Unix socket. @throws ToolError, which does not repeat a URL because it may hold a password */
+export function parseNamed(text: string): Named {
+  const socket = /^unix:(?:\/\/)?(.+)$|^(\.{0,2}\/.*|[^:@]+\.sock)$/s.exec(text);
+  return socket === null ? parseServerWithDatabase(text) : { socket: (socket[1] ?? socket[2])! };
+}
+
+/** The server that -h, -p, -s or -u name, as they do for valkey-benchmark. @throws ToolError */
+export function namedByOptions({ host, port, socket, url }: ServerOptions): Named[] {
+  if ([host, port, socket, url].every((value) => value === undefined)) return [];
+  const base = url === undefined ? { host: '127.0.0.1' } : parseNamed(url);
+  const given = Object.entries({ host, port, socket }).filter(([, value]) => value !== undefined);
+  if (given.some(([, value]) => value === '')) throw new ToolError('The host or socket is empty.');
+  return [{ ...base, ...Object.fromEntries(given) }];
+}
+
+/** @throws ToolError */
+export function locationOf(
+  server: Named,
+  { host, port, socket, url, db, ...options }: ServerOptions,
+): Location {
   if (server.tls || options.tls)
     throw new ToolError('kvasir benchmark does not support TLS. Name a port that takes plain connections.');
   if (server.protocol === 3)
     throw new ToolError('kvasir benchmark speaks only RESP2. Remove protocol=3 from the URL.');
   // A script's valkey://$HOST looks like this if the variable is not set.
-  if (server.host === undefined) throw new ToolError('The URL must name its host.');
+  if (server.host === undefined && server.socket === undefined)
+    throw new ToolError('The URL must name its host.');
   const shared = server.password === undefined ? options : withoutCredentials(options);
-  return { ...endpointOf({ ...shared, ...server }), db: server.db };
+  return { ...endpointOf({ ...shared, ...server }), db: server.db ?? db };
 }
 
 /** A password in the environment is often meant for one of two servers, so it goes only to one that asks for it. */
@@ -46,9 +69,14 @@ export async function withoutNeedlessPassword(location: Location): Promise<Locat
 }
 
 async function clientMemoryOf(node: Node, info: Fields): Promise<number> {
-  const reply = await (await node.connect()).request(['CONFIG', 'GET', 'maxmemory-clients']);
-  const text = Array.isArray(reply) ? String(reply[1] ?? 0) : '0';
+  const text = (await readSetting(await node.connect(), 'maxmemory-clients')) ?? '0';
   return Number.parseInt(text, 10) * (text.endsWith('%') ? Number(info.maxmemory ?? 0) / 100 : 1);
+}
+
+async function reservedClientsOf(node: Node): Promise<number> {
+  const connection = await node.connect();
+  if (!(await readSetting(connection, 'priority-subnets'))) return 0;
+  return Number((await readSetting(connection, 'maxclients-reserved')) ?? 0);
 }
 
 async function describePrimary(node: Node, slots: readonly number[]): Promise<Primary> {
@@ -68,6 +96,7 @@ async function describePrimary(node: Node, slots: readonly number[]): Promise<Pr
     info,
     db: node.location.db ?? (client.db === undefined ? undefined : Number(client.db)),
     clientMemory: await clientMemoryOf(node, info),
+    reservedClients: await reservedClientsOf(node),
   };
 }
 

@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseInfo } from '../../../src/base/info-text.js';
+import { WORKLOAD_NAMES } from '../../../src/cli/benchmark/options.js';
 import { run, startServer } from '../../support/moving.js';
 import { findRedisServer } from '../../support/redis.js';
 import type { RespClient } from '../../support/resp-client.js';
@@ -263,4 +264,120 @@ test('stops before a replica that is behind is disconnected', async () => {
   const load = start([address, ...ENDLESS, '--commands', 'set', '--value-size', 4096]);
   expect(await failure(load)).toContain('its replicas cannot keep up');
   expect(await info(client)).toMatchObject({ connected_slaves: '1', sync_full: '1' });
+});
+
+test.for(['Kvasir', 'Valkey', 'Redis'] as const)(
+  'runs every workload on %s, and leaves nothing',
+  async (kind, { skip }) => {
+    skip((kind === 'Valkey' && !findValkeyServer()) || (kind === 'Redis' && !findRedisServer()));
+    const { address, client } = await startServer(kind);
+    const { loads, bytesPerItem } = await results([
+      address,
+      '--workload',
+      'all',
+      '--keys',
+      2500,
+      '--seconds',
+      '100ms',
+    ]);
+    expect(loads.map(({ workload }: { workload: string }) => workload)).toEqual([...WORKLOAD_NAMES]);
+    expect(Object.keys(bytesPerItem)).toEqual(['session', 'job', 'counter', 'score']);
+    const after = await info(client);
+    const calls = (name: string) => Number(/calls=(\d+)/.exec(after[`cmdstat_${name}`] ?? '')?.[1]);
+    for (const name of ['get', 'hgetex', 'rpop', 'evalsha', 'zrevrank', 'publish'])
+      expect(calls(name), name).toBeGreaterThan(0);
+    expect(Object.keys(after).join()).not.toMatch(/cmdstat_(flush|script|function|config.set)/);
+    expect(await client.send('DBSIZE')).toBe(0);
+  },
+);
+
+test('every key of a workload has a TTL, and Ctrl+C ends a slow rate at once', async () => {
+  const { address, client } = await startServer('Kvasir');
+  const process = await startLoading(client, address, '--workload', 'all', '--rate', 5);
+  expect((await info(client)).db0).toMatch(/^keys=902,expires=902,/);
+  process.child.kill('SIGINT');
+  expect(await process.exited).toMatchObject({ code: 130, stdout: '' });
+  expect(await client.send('DBSIZE')).toBe(0);
+});
+
+test('workloads run on every primary of a cluster', async () => {
+  const nodes = await createCluster(2);
+  await results([
+    addressOf(nodes[0]!),
+    '--workload',
+    'queue,rate-limiter,pubsub',
+    '--keys',
+    5000,
+    '--rate',
+    '1k',
+  ]);
+  for (const { client } of nodes) {
+    const after = await info(client);
+    for (const name of ['rpop', 'evalsha', 'spublish'])
+      expect(after[`cmdstat_${name}`]).toMatch(/rejected_calls=0,failed_calls=0/);
+    expect(await client.send('DBSIZE')).toBe(0);
+  }
+});
+
+test('publishers wait for their subscribers', async () => {
+  const { address } = await startServer('Kvasir', '--client-output-buffer-limit', 'pubsub 8mb 0 0');
+  await results([address, '--workload', 'pub/sub', '-d', '64kb', '-c', 16, '--seconds', 1, '--threads', 1]);
+});
+
+test('--rate sends on a timetable, and charges a stall to every request that it delays', async () => {
+  const { address, client } = await startServer('Kvasir');
+  const process = await startLoading(
+    client,
+    address,
+    '-t',
+    'get',
+    '--rate',
+    200,
+    '-c',
+    1,
+    '--seconds',
+    '3s',
+    '--json',
+  );
+  await run(client, 'DEBUG SLEEP 2.4');
+  const { code, stdout, stderr } = await process.finish();
+  expect(code, stderr).toBe(0);
+  // With one connection, a closed loop would have had one slow request.
+  expect(JSON.parse(stdout).loads[0].p50Us.medians[0]).toBeGreaterThan(200_000);
+  const calls = Number(/calls=(\d+)/.exec((await info(client)).cmdstat_get!)![1]);
+  expect(calls).toSatisfy((sent: number) => sent >= 660 && sent < 800);
+});
+
+test('says that a rate was not reached', async () => {
+  const { address } = await startServer('Kvasir');
+  const { notes } = await results([address, '-t', 'get', '--rate', '10m']);
+  expect(notes).toContainEqual(expect.stringContaining('did not reach --rate in: GET'));
+});
+
+test("takes valkey-benchmark's options and a Unix socket, and hints at a missing password", async () => {
+  const socket = join(temporaryDirectory(), 'k.sock');
+  const { port, client } = await startServer('Kvasir', '--unixsocket', socket);
+  await run(client, 'ACL SETUSER default resetpass >hush');
+  for (const server of [[socket], ['-p', port, '--dbnum', 2]])
+    expect(await failure(start(server))).toContain('it needs a password');
+  const short = ['-a', 'hush', '-t', 'set', '-c', 3, '-d', '4kb', '-P', 2, '-r', '1k', '--seconds', '50ms'];
+  const plan = { commands: ['SET'], clients: 3, valueSize: 4096, pipeline: [2], keys: 1000, seconds: 0.05 };
+  for (const [server, address] of [
+    [['-h', 'localhost', '-p', port], `localhost:${port}`],
+    [['-s', socket], socket],
+    [[`unix://${socket}`], socket],
+  ] as const)
+    expect(await results([...server, ...short])).toMatchObject({ plan, servers: [{ address }] });
+  expect((await start(['-n', 1000]).finish()).stderr).toContain('Use --seconds');
+});
+
+test('leaves the reserved connections alone, and counts its subscribers', async () => {
+  const reserve = ['--maxclients', '30', '--maxclients-reserved', '15', '--priority-subnets', '192.0.2.0/24'];
+  const { address, client } = await startServer('Kvasir', ...reserve);
+  for (const load of [
+    ['-c', 12],
+    ['--workload', 'pubsub'],
+  ])
+    expect(await failure(start([address, ...load]))).toContain('beside maxclients-reserved');
+  expect((await info(client)).rejected_connections).toBe('0');
 });
