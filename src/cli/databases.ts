@@ -1,5 +1,5 @@
 /** `kvasir databases`: the size, limit and load of each database, summed over a cluster. */
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { DATABASE_SECTIONS, type DatabaseStats, sumDatabases } from '../base/database-stats.js';
 import type { Fields } from '../base/info-text.js';
 import { ToolError } from '../client/errors.js';
@@ -10,7 +10,7 @@ import {
   addAccessOptions,
   type Endpoint,
   endpointOf,
-  parseServer,
+  parseServerWithDatabase,
   withAskedPassword,
 } from './access.js';
 import { positive } from './arguments.js';
@@ -39,9 +39,16 @@ interface DatabasesOptions extends AccessOptions {
   readonly json?: boolean;
 }
 
-const HELP = `
-In a cluster, the figures are summed over the primaries. A limit holds on each node, and "full" is that of the fullest one.
+const CLUSTER_NOTE = `
+In a cluster, "limit" holds for each node, and "full" is that of the fullest node. The other figures are sums over the primaries.
 `;
+const HELP = `${CLUSTER_NOTE}All databases are listed, also if a URL names one.
+`;
+
+function parseColumn(text: string): string {
+  if (Object.hasOwn(COLUMNS, text.toLowerCase())) return text.toLowerCase();
+  throw new InvalidArgumentError(`Allowed choices are ${Object.keys(COLUMNS).join(', ')}.`);
+}
 
 export function addDatabasesCommand(program: Command, terminal: Terminal): void {
   const command = program
@@ -55,6 +62,7 @@ export function addDatabasesCommand(program: Command, terminal: Terminal): void 
     .addOption(
       new Option('--sort <column>', 'put the highest first')
         .choices(Object.keys(COLUMNS))
+        .argParser(parseColumn)
         .default('db', 'by number'),
     )
     .option('--json', 'print JSON, with exact bytes and microseconds')
@@ -62,11 +70,15 @@ export function addDatabasesCommand(program: Command, terminal: Terminal): void 
     .addHelpText('after', HELP)
     .action((server: string, options: DatabasesOptions) =>
       runTool(terminal.err, async () => {
-        const endpoint = endpointOf(await withAskedPassword({ ...parseServer(server), ...options }));
-        const rows = sumDatabases(await readPrimaries(endpoint));
+        const endpoint = endpointOf(
+          await withAskedPassword({ ...parseServerWithDatabase(server), ...options }),
+        );
+        const primaries = await readPrimaries(endpoint);
+        const rows = sumDatabases(primaries);
         const [field] = COLUMNS[options.sort];
         if (field !== 'db') rows.sort((a, b) => (b[field] ?? -1) - (a[field] ?? -1));
         terminal.out(options.json ? `${JSON.stringify(rows)}\n` : formatTable(rows));
+        if (!options.json && primaries.length > 1) terminal.out(CLUSTER_NOTE);
       }),
     );
   addAccessOptions(command.optionsGroup('Connection:'));

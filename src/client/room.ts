@@ -164,6 +164,21 @@ export async function readNeed(
 }
 
 /**
+ * What the keys of one database in `slots` count for in its size. Null if the server does not say, as Valkey and Kvasir 0.10 do not.
+ * @param info with the section `server`
+ * @throws NodeError
+ */
+export async function readCharge(
+  server: AskedServer,
+  info: Fields,
+  slots: Slots,
+  db: number,
+): Promise<number | null> {
+  const charge = (await askCore(server, info, ['NEED', ...slots.flat(), 'DATABASES', db]))?.('charge');
+  return charge === undefined || Number.isNaN(charge) ? null : charge;
+}
+
+/**
  * The need on one server. By default the keys enter its replication log uncompressed. Its dictionary may be made of other
  * kinds of values, so they count as compressed without one.
  */

@@ -29,12 +29,25 @@ export function checkProtectedDatabases(config: Config): string | null {
   return checkNumber(config, 'noeviction-databases', missing);
 }
 
+/** Whether a limit is rather a size that lacks its unit, or the second number in a list of databases. */
+function isMistakenLimit(bytes: number, databases: number): boolean {
+  return bytes < Math.max(1024, databases) && bytes % 1024 !== 0;
+}
+
 /** Returns why a server cannot run with these parameters, or null. */
 export function checkDatabaseLimits(config: Config): string | null {
   const { others, ranges } = config.value('database-maxmemory');
   const hasLimit = others > 0n || ranges.some(({ bytes }) => bytes > 0n);
   if (hasLimit && config.int('maxmemory') === 0)
     return `database-maxmemory needs 'maxmemory'. Set that too, or remove the limits with database-maxmemory ""`;
+  const mistaken = [others, ...ranges.map(({ bytes }) => bytes)].find((bytes) =>
+    isMistakenLimit(Number(bytes), databaseCount(config)),
+  );
+  if (mistaken !== undefined)
+    return (
+      `database-maxmemory would limit a database to ${mistaken} bytes, and so evict its keys. Give a size of at least 1kb with its ` +
+      'unit, after each database or range, as in "1-3 64mb 7 1gb"'
+    );
   return checkNumber(config, 'database-maxmemory', ranges.at(-1)?.last);
 }
 

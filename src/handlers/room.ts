@@ -40,7 +40,7 @@ export function memoryNeed({ server }: CommandCall, args: string[]): Reply {
   const slots = slotsIn(union(ranges, []));
   const { bytes, tierable, expiring, low, high } = server.native.room.needOfSlots(slots, databases);
   return new MapReply([
-    ...sizes({ bytes, tierable, expiring }),
+    ...sizes({ bytes, tierable, expiring, charge: server.native.room.chargeOfSlots(slots, databases) }),
     ['low', new Double(low)],
     ['high', new Double(high)],
   ]);

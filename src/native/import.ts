@@ -76,7 +76,10 @@ export interface ImportBinding {
   createNeedEstimate(target: NeedTarget): Opaque<object>;
   /** `words`: an FT.CREATE or FT.ALTER. Only later keys count towards the index. */
   addIndexNeed(estimate: Opaque<object>, db: Int, words: readonly string[]): void;
-  /** `replaced`: the MEMORY USAGE of the key that it overwrites, or 0. False for a payload that cannot be converted. */
+  /**
+   * `replaced`: the MEMORY USAGE of the key that it overwrites, or 0. Returns what the key counts for in the size of its
+   * database, or undefined for a payload that cannot be converted.
+   */
   addKeyNeed(
     estimate: Opaque<object>,
     db: Int,
@@ -84,7 +87,9 @@ export interface ImportBinding {
     payload: Buffer,
     expires: boolean,
     replaced: number,
-  ): boolean;
+  ): number | undefined;
+  /** What a slot with keys counts for in the size of a cluster's database. */
+  slotCharge(): number;
   estimatedNeed(estimate: Opaque<object>): KeysNeed;
   /** A payload for FUNCTION RESTORE that holds one library. */
   libraryPayload(source: Buffer): Buffer;

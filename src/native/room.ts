@@ -43,6 +43,8 @@ export interface RoomBinding {
    * its keys in slot 0.
    */
   needOfSlots(slots: readonly Int[], databases: readonly Int[]): KeysNeed;
+  /** The part of the databases' `bytes` in INFO dbstats that is in these slots. Indexes count by the share of the keys. */
+  chargeOfSlots(slots: readonly Int[], databases: readonly Int[]): number;
   /** Null without maxmemory. */
   measure(): ServerRoom | null;
   /** The bytes that all slot imports together may take, including what they hold already; null without maxmemory. */

@@ -49,7 +49,7 @@ export function infoText(server: ObservedServer, asked: readonly string[]): stri
 
 /**
  * Removes from the text of INFO the rows of all databases but `allowed`. The Dbstats section then says how many of those have
- * keys, so that a tool does not take the rest for the whole server.
+ * keys, so that a tool does not take the rest for the whole server. It also lists the allowed ones.
  */
 export function withoutOtherDatabases(text: string, allowed: readonly number[]): string {
   let hidden = 0;
@@ -58,7 +58,12 @@ export function withoutOtherDatabases(text: string, allowed: readonly number[]):
     if (isStats && keys !== '0') hidden++;
     return '';
   });
-  return filtered.replace(/^# Dbstats\r\n/m, `$&hidden_databases:${hidden}\r\n`);
+  return filtered
+    .replace(/^noeviction_databases:(.*)\r\n/m, (_, list: string) => {
+      const own = list.split(',').filter((db) => allowed.includes(Number(db)));
+      return own.length === 0 ? '' : `noeviction_databases:${own.join(',')}\r\n`;
+    })
+    .replace(/^# Dbstats\r\n/m, `$&hidden_databases:${hidden}\r\nallowed_databases:${allowed.join(',')}\r\n`);
 }
 
 function isNamed(names: readonly string[], asked: readonly string[]): boolean {

@@ -1957,6 +1957,7 @@ constexpr Method<BindingContext> kMigrationBinding[] = {
 
 constexpr Method<BindingContext> kRoomBinding[] = {
   {"needOfSlots", invoke_method<&RoomBinding::need_of_slots>},
+  {"chargeOfSlots", invoke_method<&RoomBinding::charge_of_slots>},
   {"measure", invoke_method<&RoomBinding::measure>},
   {"forSlots", invoke_method<&RoomBinding::for_slots>},
 };
@@ -2270,6 +2271,7 @@ constexpr Method<ModuleContext> kImportBinding[] = {
   {"createNeedEstimate", invoke_method<&ImportBinding::create_need_estimate>},
   {"addIndexNeed", invoke_method<&ImportBinding::add_index_need>},
   {"addKeyNeed", invoke_method<&ImportBinding::add_key_need>},
+  {"slotCharge", invoke_method<&ImportBinding::slot_charge>},
   {"estimatedNeed", invoke_method<&ImportBinding::estimated_need>},
   {"libraryPayload", invoke_method<&ImportBinding::library_payload>},
   {"keySlot", invoke_method<&ImportBinding::key_slot>},

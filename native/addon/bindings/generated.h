@@ -414,6 +414,7 @@ struct ServerRoom {
 
 struct RoomBinding : BindingContext {
   KeysNeed need_of_slots(const std::vector<int>& slots, const std::vector<int>& databases);
+  Number charge_of_slots(const std::vector<int>& slots, const std::vector<int>& databases);
   std::variant<ServerRoom, std::monostate> measure();
   std::variant<Number, std::monostate> for_slots(int64_t tierable);
 };
@@ -1020,7 +1021,8 @@ struct ImportBinding : ModuleContext {
   std::string compression_problem();
   Napi::Value create_need_estimate(const NeedTarget& target);
   void add_index_need(const Napi::Value& estimate, int db, const std::vector<std::string>& words);
-  bool add_key_need(const Napi::Value& estimate, int db, const std::string& key, const Napi::Buffer<char>& payload, bool expires, int64_t replaced);
+  std::optional<Number> add_key_need(const Napi::Value& estimate, int db, const std::string& key, const Napi::Buffer<char>& payload, bool expires, int64_t replaced);
+  Number slot_charge();
   KeysNeed estimated_need(const Napi::Value& estimate);
   Napi::Buffer<char> library_payload(const Napi::Buffer<char>& source);
   Number key_slot(const std::string& key);

@@ -8,6 +8,7 @@
 #include "base/hashing/crc16.h"
 #include "base/math/numbers.h"
 #include "generated.h"
+#include "keyspace/charge.h"
 #include "keyspace/tier/cold_values.h"
 #include "keyspace/value.h"
 #include "persist/aof/aof_object.h"
@@ -230,12 +231,15 @@ void ImportBinding::add_index_need(const Napi::Value& estimate, int db,
   estimate_in(estimate).define_index(db, std::vector<Slice>(words.begin(), words.end()));
 }
 
-bool ImportBinding::add_key_need(const Napi::Value& estimate, int db, const std::string& key,
-                                 const Bytes& payload, bool expires, int64_t replaced) {
+std::optional<Number> ImportBinding::add_key_need(const Napi::Value& estimate, int db, const std::string& key,
+                                                  const Bytes& payload, bool expires, int64_t replaced) {
   const auto entry = decode_payload(payload, key).entry;
-  if (entry) estimate_in(estimate).add(db, *entry, expires, static_cast<size_t>(replaced));
-  return entry != nullptr;
+  if (!entry) return std::nullopt;
+  estimate_in(estimate).add(db, *entry, expires, static_cast<size_t>(replaced));
+  return kKeyCharge + key.size() + value_charge(*entry);
 }
+
+Number ImportBinding::slot_charge() { return kSlotCharge; }
 
 KeysNeed ImportBinding::estimated_need(const Napi::Value& estimate) {
   return to_keys_need(estimate_in(estimate).result());

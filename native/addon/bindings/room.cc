@@ -2,6 +2,7 @@
 #include "engine/room/room.h"
 
 #include "room.h"
+#include "search/index/catalog.h"
 
 namespace kvasir::js {
 
@@ -16,6 +17,11 @@ Room room_of(const BindingContext& context) {
 }
 
 MemorySpace to_memory_space(const Space& space) { return {.memory = space.memory, .tier = space.tier}; }
+
+// An empty list stands for all.
+bool is_among(const std::vector<int>& databases, const Database& db) {
+  return databases.empty() || std::ranges::contains(databases, db.id());
+}
 
 }  // namespace
 
@@ -35,10 +41,25 @@ SlotMask slot_mask_of(const std::vector<int>& slots) {
 }
 
 KeysNeed RoomBinding::need_of_slots(const std::vector<int>& slots, const std::vector<int>& databases) {
-  const auto is_named = [&](const Database& db) {
-    return databases.empty() || std::ranges::count(databases, db.id()) > 0;
-  };
+  const auto is_named = [&](const Database& db) { return is_among(databases, db); };
   return to_keys_need(kvasir::need_of_slots(core, slot_mask_of(slots), is_named));
+}
+
+Number RoomBinding::charge_of_slots(const std::vector<int>& slots, const std::vector<int>& databases) {
+  engine.search->book_index_bytes();
+  const SlotMask mask = slot_mask_of(slots);
+  double total = 0;
+  for (int id = 0; id < core.keyspace.databases(); id++) {
+    const Database& db = core.keyspace.db(id);
+    if (db.key_charge() == 0 || !is_among(databases, db)) continue;
+    size_t keys = 0;
+    for (int slot = db.next_with_dicts(0); slot < Database::kSlots; slot = db.next_with_dicts(slot + 1)) {
+      if (mask[static_cast<size_t>(slot)] && !db.hidden(slot)) keys += db.slot(slot)->charge;
+    }
+    total +=
+        static_cast<double>(keys) / static_cast<double>(db.key_charge()) * static_cast<double>(db.charge());
+  }
+  return total;
 }
 
 std::variant<ServerRoom, std::monostate> RoomBinding::measure() {

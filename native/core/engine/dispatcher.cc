@@ -41,6 +41,24 @@ template <bool kPlain = false>
   if (!kPlain && c.flags.asking && c.transaction == nullptr) [[unlikely]]
     c.flags.asking = command != nullptr && command->has(Trait::kSetsAsking);
 }
+
+bool has_console_name(const Client& c) {
+  return c.name == "kvasir-http" || (c.flags.http_service && c.name.empty());
+}
+
+// Whether a command was not its database's own work: it has brought a key of a moving slot, or the console or
+// a scrape has read with it. RESET removes the console's name, and HELLO sets it. A client that has merely
+// taken the name must not be able to hide its reads of values.
+bool is_foreign_to_database(const Call& call, const Pending& p, bool had_console_name) {
+  const Origin origin = call.execution.origin;
+  if (origin == Origin::kSlotImport) return true;
+  Keyspace& ks = call.core.keyspace;
+  if (origin == Origin::kPrimary)
+    return ks.clustered() && p.hash != 0 && ks.db(call.client.db).hidden(p.slot);
+  if (!had_console_name && !has_console_name(call.client)) return false;
+  return call.client.flags.http_service ? (call.command.flags & kCmdWrite) == 0
+                                        : call.command.has(Trait::kMonitoring);
+}
 }  // namespace
 
 Dispatcher::Dispatcher(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
@@ -55,8 +73,8 @@ bool Dispatcher::is_server_plain() const {
 bool Dispatcher::is_client_plain(const Client& c) const {
   const ClientFlags& f = c.flags;
   return !f.primary && !f.slot_import && !f.no_touch && !f.import_source && !f.asking && !f.reply_off &&
-         !f.reply_skip && !f.reply_skip_next && c.tracking == nullptr && c.resumed == nullptr &&
-         parts_.admission.is_open_to(c);
+         !f.reply_skip && !f.reply_skip_next && !f.http_service && c.tracking == nullptr &&
+         c.resumed == nullptr && parts_.admission.is_open_to(c);
 }
 
 [[gnu::flatten]] bool Dispatcher::classify(const Client& c, DispatchBatch* batch) const {
@@ -90,6 +108,8 @@ inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p
   ks.changed = false;
   const uint64_t start = core.last_ticks;
   [[maybe_unused]] const int db = kPlain ? 0 : c.db;
+  [[maybe_unused]] const bool had_console_name = !kPlain && has_console_name(c);
+  [[maybe_unused]] const uint64_t hits = kPlain ? 0 : ks.stats.hits, misses = kPlain ? 0 : ks.stats.misses;
   cmd.handler(call);
   // Its nested commands may have run in other databases.
   if constexpr (!kPlain) core.run_in_database(db);
@@ -117,6 +137,17 @@ inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p
   if (!kPlain && execution.client.tracking != nullptr &&
       (cmd.flags & (kCmdReadonly | kCmdSkipMonitor)) == kCmdReadonly) [[unlikely]] {
     core.tracking.remember(execution.client, cmd, call.argv);
+  }
+  if (!kPlain && is_foreign_to_database(call, p, had_console_name) && c.blocked == Blocked::kNo)
+      [[unlikely]] {
+    // The database is credited with the growth of the server's totals later, which cancels this.
+    DatabaseCounters& counters = core.database_stats.of(db);
+    counters.commands--;
+    if (execution.depth == 0) {
+      counters.ns -= ns;
+      counters.hits -= ks.stats.hits - hits;
+      counters.misses -= ks.stats.misses - misses;
+    }
   }
   parts_.stats.count_call<kPlain>(
       call, changed,

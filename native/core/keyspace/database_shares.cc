@@ -1,17 +1,54 @@
 #include "keyspace/database_shares.h"
 
 #include <algorithm>
+#include <span>
 
 namespace kvasir {
 
+namespace {
+
+constexpr size_t kListedDatabasesPerUpdate = 32;
+
+double fill_of(const Database& db) {
+  return db.limit() == 0 ? 1 : static_cast<double>(db.charge()) / static_cast<double>(db.limit());
+}
+
+// The fullest of `databases`, or else `fullest`, whose fill is `highest`. nullptr stands for those without a
+// limit.
+Database* fullest_among(std::span<Database* const> databases, KeyIndex from, Database* fullest,
+                        double highest) {
+  for (Database* const db : databases) {
+    if (db->size(from) == 0) continue;
+    const bool is_limited = db->limit() != 0;
+    const double fill = fill_of(*db);
+    if (is_limited ? fill <= highest : fill < highest) continue;
+    highest = fill;
+    fullest = is_limited ? db : nullptr;
+  }
+  return fullest;
+}
+
+}  // namespace
+
 bool DatabaseShares::update(KeyIndex from) {
-  constexpr size_t kListedDatabasesPerUpdate = 32;
   const bool is_current = updates_left_ > 0 && !shares_.empty() && from == from_ &&
                           protection_version_ == ks_.protection_version() &&
                           (!was_over_limit_ || fullest_->bytes_over_limit() > 0);
   if (is_current) {
     updates_left_--;
-    return true;
+    if (scope_ != Scope::kFullest || !ks_.limits_any_database()) return true;
+    // Between two listings, each update compares the fullest database with the next few of the others.
+    const auto all = ks_.evictable_databases();
+    const auto rest = all.subspan(std::min(all.size(), updates_left_ * kListedDatabasesPerUpdate));
+    Database* const fuller = fullest_among(rest.first(std::min(rest.size(), kListedDatabasesPerUpdate)), from,
+                                           fullest_, fullest_ == nullptr ? 1 : fill_of(*fullest_));
+    if (fuller == fullest_) return true;
+    if (fuller != nullptr) {
+      fullest_ = fuller;
+      was_over_limit_ = fuller->bytes_over_limit() > 0;
+      shares_.assign(1, {.keys_up_to = fuller->size(from), .db = fuller});
+      return true;
+    }
   }
   from_ = from;
   protection_version_ = ks_.protection_version();
@@ -37,17 +74,7 @@ void DatabaseShares::add(Database* db) {
 }
 
 Database* DatabaseShares::find_fullest() const {
-  Database* fullest = nullptr;
-  double highest = 0;
-  for (Database* const db : ks_.evictable_databases()) {
-    if (db->size(from_) == 0) continue;
-    const bool is_limited = db->limit() != 0;
-    const double fill = is_limited ? static_cast<double>(db->charge()) / static_cast<double>(db->limit()) : 1;
-    if (is_limited ? fill <= highest : fill < highest) continue;
-    highest = fill;
-    fullest = is_limited ? db : nullptr;
-  }
-  return fullest;
+  return fullest_among(ks_.evictable_databases(), from_, nullptr, 0);
 }
 
 bool DatabaseShares::admits(const Database& db) const {

@@ -10,6 +10,7 @@ import { checkBackups } from '../../client/cluster/backup-health.js';
 import { type Findings, findings } from '../../client/cluster/check.js';
 import { compareDefinitions } from '../../client/cluster/differences.js';
 import { countKeys, readKeyspace } from '../../client/cluster/keys.js';
+import { findFullDatabases } from '../../client/cluster/limits.js';
 import { formatSlots, shortId } from '../../client/cluster/node-state.js';
 import { compareSettings } from '../../client/cluster/settings.js';
 import { ClusterView, type Member } from '../../client/cluster/view.js';
@@ -39,6 +40,7 @@ export function runCheck(context: Context, seed: Address, options: CheckOptions)
     const strays = options.searchMultipleOwners ? await showStraySlots(context, view) : [];
     const settingsMatch = await showSettings(context, view.members);
     for (const text of await compareDefinitions(view.members)) context.report.warning(printable(text));
+    for (const text of await findFullDatabases(view.primaries)) context.report.warning(text);
     const durabilityProblems = await showDurable(context, view);
     for (const text of durabilityProblems) context.report.error(text);
     const backups = await checkBackups(

@@ -13,6 +13,7 @@ import type { Context } from './context.js';
 import { withUnusedId } from './node-id.js';
 import { readSites } from './placement.js';
 import { type CreatePlan, createPlan, primaryCount } from './plan-create.js';
+import { findUserMismatch } from './user-mismatches.js';
 import { waitForJoin, waitForReplicas, waitForService, waitForVoters } from './waiting.js';
 
 /** With gossip, fewer primaries cannot elect a replica to replace a failed one. */
@@ -170,8 +171,9 @@ export async function requireJoined(context: Context, view: ClusterView, bus: Ad
       .map((other) => `${name} does not know ${other.name}`),
   );
   const detail = unjoined.length > 0 ? unjoined.join(', ') : 'they do not agree about slots';
-  throw new ToolError(
-    `The nodes did not join: ${detail}. Check that they can reach each other's cluster bus ports, ` +
-      `such as ${formatAddress(bus)}. Behind NAT, set cluster-announce-ip and cluster-announce-bus-port.`,
-  );
+  const advice =
+    (await findUserMismatch(view)) ??
+    `Check that they can reach each other's cluster bus ports, such as ${formatAddress(bus)}. ` +
+      'Behind NAT, set cluster-announce-ip and cluster-announce-bus-port.';
+  throw new ToolError(`The nodes did not join: ${detail}. ${advice}`);
 }

@@ -174,11 +174,25 @@ export function runDelNode(context: Context, seed: Address, text: string): Promi
       }
       for (const member of others.members) await forget(member, node.id);
     }
-    if ('connection' in node) await node.connection.ask(['CLUSTER', 'RESET', 'SOFT'], 0);
+    if ('connection' in node) await reset(context, node);
     else report.warning(`${node.name} does not answer (${node.reason}): it was not reset`);
     report.ok(`${node.name} has left the cluster.`);
     return true;
   });
+}
+
+/** A node that has been reset gets no messages. Its subscribers would not notice, so they are made to connect anew. */
+async function reset({ report }: Context, { name, connection }: Member): Promise<void> {
+  await connection.ask(['CLUSTER', 'RESET', 'SOFT'], 0);
+  const closed = await connection.request(['CLIENT', 'KILL', 'TYPE', 'pubsub']);
+  if (closed instanceof ReplyError)
+    report.warning(
+      `Stop ${name}, whose subscribers get no more messages. It refuses CLIENT KILL: ${closed.message}`,
+    );
+  else if (closed !== 0)
+    report.warning(
+      `Disconnected ${counted(Number(closed), 'subscriber')} from ${name}. Stop that node, so that none subscribes there again.`,
+    );
 }
 
 /** One FORGET reaches every node. The node may be reset only once it has given up its vote, which the majority may need. */

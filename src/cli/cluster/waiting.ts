@@ -11,8 +11,10 @@ import { readInfo, servesClients } from '../../client/info.js';
 import { runningMigrations } from '../../client/moves/atomic.js';
 import { findBusMismatches } from './bus-mismatches.js';
 import type { Context } from './context.js';
+import { findUserMismatch } from './user-mismatches.js';
 
 const PERIOD_MS = 100;
+const USUAL_JOIN_MS = 5000;
 
 /** Returns false on timeout. */
 export async function until(
@@ -32,9 +34,13 @@ export async function until(
 /** Waits until all nodes know each other and agree on slot ownership. */
 export function waitForJoin(context: Context, view: ClusterView): Promise<boolean> {
   let hasWarned = false;
+  // A new node has its own users until it has joined.
+  const usersDue = new Deadline(USUAL_JOIN_MS);
   return until(context, view, async (now) => {
     if (joined(now.members)) return true;
-    for (const text of hasWarned ? [] : await findBusMismatches(now)) {
+    if (hasWarned) return false;
+    const users = usersDue.hasPassed ? await findUserMismatch(now) : null;
+    for (const text of users === null ? await findBusMismatches(now) : [users]) {
       context.report.warning(text);
       hasWarned = true;
     }

@@ -30,11 +30,11 @@ export function describeDifference(
 /** Compares users, roles and libraries. A node that cannot be read is named too. */
 export async function compareDefinitions(nodes: readonly ComparedNode[]): Promise<string[]> {
   const withData = nodes.filter(({ isWitness }) => !isWitness);
-  return [
-    ...(await compare('Users', nodes, readUsers)),
-    ...(await compare('Functions', withData, readLibraries)),
-  ];
+  return [...(await compareUsers(nodes)), ...(await compare('Functions', withData, readLibraries))];
 }
+
+export const compareUsers = (nodes: readonly ComparedNode[]): Promise<string[]> =>
+  compare('Users', nodes, readUsers);
 
 async function readUsers(connection: Requester): Promise<Definitions> {
   const lines = (await connection.ask(['ACL', 'LIST'])) as string[];

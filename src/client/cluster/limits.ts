@@ -1,11 +1,13 @@
 /** The limits of a node's databases, from `database-maxmemory`. */
 import { limitOf, parseDatabaseLimits } from '../../config/database-limits.js';
 import type { Requester } from '../connection.js';
+import { DatabaseRoom, LIMITS } from '../database-room.js';
+import { NodeError } from '../errors.js';
 import { readSetting } from '../info.js';
 import { megabytes } from '../room.js';
 import type { ComparedNode } from './differences.js';
 
-export const LIMITS = 'database-maxmemory';
+export { LIMITS };
 
 /** Null if the limits fit into maxmemory together, or cannot be read. */
 async function describeExcess(connection: Requester, countSetting: string): Promise<string | null> {
@@ -37,4 +39,17 @@ export async function findOversubscribed(
       ? `${text} on ${same.map(({ name }) => name).join(' ')}. A database within its limit can then lose keys or get OOM.`
       : [],
   );
+}
+
+/** A warning for each database that is near or above its limit on one of these nodes. It leaves out a node that refuses INFO. */
+export async function findFullDatabases(nodes: readonly ComparedNode[]): Promise<string[]> {
+  const warningsOf = async ({ connection }: ComparedNode): Promise<string[]> => {
+    try {
+      return (await DatabaseRoom.read(connection)).warnings();
+    } catch (error) {
+      if (error instanceof NodeError) return [];
+      throw error;
+    }
+  };
+  return (await Promise.all(nodes.map(warningsOf))).flat();
 }

@@ -17,6 +17,7 @@ import {
   type SourceNeed,
   usableBytes,
 } from '../room.js';
+import { findExcesses } from './move-limits.js';
 import { lostProtections } from './protection.js';
 import { chargePerSlot, sampledMemoryPerSlot } from './slot-usage.js';
 
@@ -61,6 +62,10 @@ export class MoveRoom {
         check.warnings.push(`The room on ${target.name} was not checked: ${error.message}`);
       });
     }
+    await check.#checkLimits().catch((error: unknown) => {
+      if (!(error instanceof NodeError)) throw error;
+      check.warnings.push(`The limits of the databases were not checked: ${error.message}`);
+    });
     check.warnings.push(...(await lostProtections(moves, memberOf)));
     return check;
   }
@@ -80,6 +85,11 @@ export class MoveRoom {
       bytes += size;
     }
     return steps.map((slots) => ({ ...move, slots: slotSet(slots) }));
+  }
+
+  async #checkLimits(): Promise<void> {
+    for (const { text, refusesWrites } of await findExcesses(this.moves, this.memberOf))
+      (refusesWrites ? this.obstacles : this.warnings).push(text);
   }
 
   async #checkTarget({ id, connection }: Member): Promise<void> {

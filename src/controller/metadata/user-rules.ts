@@ -1,5 +1,6 @@
 /** The rules for shared users (docs/internals/shared-users.md). The controller stores the lines of an ACL file, and does not parse them. */
 import { createHash } from 'node:crypto';
+import { countOf, SLOTS } from '../../base/slots.js';
 import { type ChangeOf, type CommandOf, type Refusal, STALE } from './changes.js';
 import type { Draft } from './draft.js';
 import type { Metadata, NodeRecord, UserLines } from './state.js';
@@ -68,13 +69,14 @@ export function reviewUsers(draft: Draft): void {
 /** What a cluster that shares its users tells another in a MEET. */
 export interface UsersSummary {
   readonly digest: string;
-  /** It is one node whose users no command has changed. */
+  /** It is one node that has neither keys nor all slots, and whose users no command has changed. */
   readonly isNew: boolean;
 }
 
-export function summarizeUsers({ nodes, users }: Metadata): UsersSummary | undefined {
+export function summarizeUsers({ header, nodes, users, assigned }: Metadata): UsersSummary | undefined {
   if (users === null) return undefined;
-  return { digest: digestOf(users.lines), isNew: nodes.size === 1 && users.author === '' };
+  const serves = header.used || countOf(assigned) === SLOTS;
+  return { digest: digestOf(users.lines), isNew: nodes.size === 1 && users.author === '' && !serves };
 }
 
 /** Why the cluster of `guest` may not end and join that of `host`, or null. Only a new node gives up its users. */

@@ -1,5 +1,6 @@
 /** Asks whether the keys of an import or a restore fit on each target shard. */
 
+import { DatabaseRoom } from '../../client/database-room.js';
 import {
   describeFit,
   describeRoom,
@@ -24,6 +25,7 @@ import { KeySet } from '../server/key-set.js';
 import { hasExpired, NO_DEADLINE } from '../server/key-state.js';
 import type { KeyName, Shard } from '../server/shard.js';
 import { readMemoryUsage } from '../server/value-reader.js';
+import { DatabaseSizes } from './database-sizes.js';
 
 const ENCODING_SETTINGS = [
   '*-max-listpack-*',
@@ -53,14 +55,15 @@ class RecordNeed {
     openAddon().addIndexNeed(this.#estimate, db, decodeStrings(data.toString('latin1')));
   }
 
-  /** False if the key is one of `otherKeys`. */
-  addKey({ db, key, data, deadline }: DataRecord, replaced = 0): boolean {
-    const isDecoded =
-      data.length > 0 &&
-      openAddon().addKeyNeed(this.#estimate, db, key, data, deadline !== NO_DEADLINE, replaced);
-    if (isDecoded) this.decodedKeys++;
-    else this.otherKeys++;
-    return isDecoded;
+  /** Returns what the key counts for in its database's size, or undefined if it is one of `otherKeys`. */
+  addKey({ db, key, data, deadline }: DataRecord, replaced = 0): number | undefined {
+    const charge =
+      data.length === 0
+        ? undefined
+        : openAddon().addKeyNeed(this.#estimate, db, key, data, deadline !== NO_DEADLINE, replaced);
+    if (charge === undefined) this.otherKeys++;
+    else this.decodedKeys++;
+    return charge;
   }
 
   get result(): KeysNeed {
@@ -94,6 +97,7 @@ interface Budget {
   /** What the keys can use: the free room, and what a flush adds to it. */
   readonly space: MemorySpace;
   readonly keys: RecordNeed;
+  readonly databases: DatabaseSizes;
   /** The shard encodes values as this program does. */
   readonly sameEncodings: boolean;
   /** The databases in which --replace may overwrite keys. */
@@ -145,6 +149,7 @@ export class Capacity {
         room,
         space: flush ? await spaceAfterFlush(target, shard, room, maxmemory) : room.free,
         keys,
+        databases: new DatabaseSizes(await DatabaseRoom.read(shard), target, flush),
         sameEncodings,
         occupied,
         otherBytes: 0,
@@ -172,13 +177,21 @@ export class Capacity {
       const budget = budgetOf(record)!;
       budget.loggedBytes += record.key.length + record.data.length;
       budget.largestPayload = Math.max(budget.largestPayload, record.data.length);
-      return !budget.keys.addKey(record, replaced.get(record));
+      const charge = budget.keys.addKey(record, replaced.get(record));
+      if (charge !== undefined) budget.databases.add(record, charge, replaced.get(record) ?? 0);
+      return charge === undefined;
     });
     const sizes = source === null ? [] : await readMemoryUsage(source, others);
     for (const [i, record] of others.entries()) {
       this.#hasUnknownSizes ||= sizes[i] === undefined;
       budgetOf(record)!.otherBytes += (sizes[i] ?? 0) - (replaced.get(record) ?? 0);
+      budgetOf(record)!.databases.add(record, sizes[i] ?? 0, replaced.get(record) ?? 0);
     }
+  }
+
+  /** A warning for each database that the keys would bring above its limit. */
+  excesses(): string[] {
+    return [...this.budgets.values()].flatMap(({ databases }) => databases.warnings());
   }
 
   verdict({ expectsClients, allowsEviction, database }: Policy): Verdict {

@@ -136,7 +136,7 @@ export async function preflight(
     report.warning(`Only a copy by replication can pass this limit: ${message}`);
   const memory = capacity?.verdict(policy);
   obstacles.push(...((await targetCheck?.obstacles()) ?? []), ...(memory?.obstacles ?? []));
-  for (const doubt of memory?.doubts ?? []) report.warning(doubt);
+  for (const text of [...(memory?.doubts ?? []), ...(capacity?.excesses() ?? [])]) report.warning(text);
   if (unsupported.count > 0 && refusesUnsupported)
     obstacles.push(refusalOf(`Unsupported items: ${unsupported.count}.`, policy));
   if (conflicts.count > 0)

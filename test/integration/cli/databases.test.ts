@@ -31,12 +31,14 @@ test('kvasir databases sums over the primaries, and fails without one', async ()
   await route(primaries, [...sets(20, 10), ['GET', 'k0'], ['GET', 'k1'], ['GET', 'missing']], 1);
   await route(primaries, sets(5, 100_000, '{tag}'), 3);
   const seed = addressOf(nodes[3]!);
-  const rows = JSON.parse(await databases(seed, '--json', '--sort', 'size'));
+  const rows = JSON.parse(await databases(`redis://${seed}/1`, '--json', '--sort', 'Size'));
   expect(rows.slice(0, 2)).toMatchObject([
     { db: 3, keys: 5, limit: 1 << 20, fullness: expect.closeTo(0.48, 1) },
     { db: 1, keys: 20, limit: null, fullness: null, hits: 2, misses: 1, evictions: 0, refusals: 0 },
   ]);
-  expect((await databases(seed)).split('\n').map((line) => line.trim().split(/ +/))).toMatchObject([
+  const [table, note] = (await databases(seed)).split(/(?<=\n)\n/);
+  expect(note).toContain('"limit" holds for each node');
+  expect(table!.split('\n').map((line) => line.trim().split(/ +/))).toMatchObject([
     ['db', 'keys', 'size', 'limit', 'full', 'commands', 'cpu', 'hits', 'misses', 'evictions', 'refusals'],
     { 0: '0', 1: '0' },
     { 0: '1', 1: '20', 3: '-', 4: '-', 7: '2', 8: '1' },

@@ -298,6 +298,29 @@ test('at maxmemory, the fullest database loses keys first, and one without a lim
   expect(await dbstats(admin, 2)).toMatchObject({ keys: 100 });
 });
 
+test('among thousands of databases, the fullest ones lose keys alike, and the small ones none', async () => {
+  const many = await startKvasir([...OPTIONS, '--databases', '3000', '--maxmemory-policy', 'allkeys-lru']);
+  onTestFinished(() => many.kill());
+  const client = await many.connect();
+  await client.pipeline(
+    Array.from({ length: 3000 }, (_, db) => [['SELECT', db], words('SET small 1')]).flat(),
+  );
+  expect(await client.send('CONFIG', 'SET', 'database-maxmemory', '1-2999 20mb')).toBe('OK');
+  await client.pipeline([words('SELECT 0'), ['FLUSHDB']]);
+  const large = [5, 1500, 2999];
+  for (const db of large) {
+    await client.send('SELECT', db);
+    await fill(client, 'old', 2000, 2000);
+  }
+  await client.send('CONFIG', 'SET', 'maxmemory', await infoField(client, 'used_memory'));
+  await client.send('SELECT', 700);
+  await fill(client, 'new', 1200, 2000);
+  for (const db of large)
+    expect((await dbstats(client, db)).keys).toSatisfy((keys: number) => keys > 1300 && keys < 1800);
+  expect(await dbstats(client, 700)).toMatchObject({ keys: 1201 });
+  expect(`${await client.send('INFO', 'keyspace')}`.match(/^db/gm)).toHaveLength(2999);
+});
+
 test('a sync, a failover and an AOF keep all keys, whatever the limit', async () => {
   await overfill();
   const other = await startKvasir([
@@ -341,6 +364,9 @@ test('pairs are merged, checked, and reported in one form', async () => {
     ['1 -5', /pairs/],
     ['1 1.5gb', /pairs/],
     ['* default', /pairs/],
+    ['1 2 3 64mb', /to 2 bytes.*as in "1-3 64mb/],
+    ['4 64', /to 64 bytes.*with its unit/],
+    ['* 1000', /at least 1kb/],
     ['9-3 1mb', /ends before it begins/],
   ] as const)
     expect(await set('database-maxmemory', value), value).toMatchObject({

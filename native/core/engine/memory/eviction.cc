@@ -36,6 +36,8 @@ constexpr unsigned kKeysPerCheck = 16;
 constexpr size_t kLazyEvictionEffort = 1024;
 // The share of the evictable keys that one slot import may displace.
 constexpr size_t kImportDisplacesPercent = 40;
+// Up to this many databases, each run begins with a search for the fullest. A run may evict only one key.
+constexpr size_t kMaxDatabasesListedPerRun = 128;
 constexpr uint64_t kNoTimeLimit = std::numeric_limits<uint64_t>::max();
 
 // The time budget of one run: up to 0.5 ms for tenacity 10, then 15 % more for each step, about two minutes
@@ -312,7 +314,8 @@ EvictResult Eviction::compress_first(size_t over, Budget budget) {
 EvictResult Eviction::evict(size_t bytes, uint64_t limit_us) {
   const uint64_t began_us = mono_us();
   backlog_.is_out_of_time = false;
-  if (core_.keyspace.limits_any_database()) {
+  if (core_.keyspace.limits_any_database() &&
+      core_.keyspace.evictable_databases().size() <= kMaxDatabasesListedPerRun) {
     sampler_.forget_fullest();
     resident_sampler_.forget_fullest();
   }

@@ -41,8 +41,9 @@ void CommandStats::log_command(const Client& c, const Command& command, std::spa
                                uint64_t redacted_args, const CommandCost& cost) {
   if ((command.flags & kCmdSkipCommandlog) != 0) return;
   // An open web console would otherwise push the application's entries out of the log. Its connection has no
-  // name after RESET, and a different name for a command that the user has typed.
-  const bool polls = c.flags.http_service && (c.name.empty() || c.name == "kvasir-http");
+  // name after RESET, and a different name for a command that the user has typed, which HELLO sets.
+  const bool polls =
+      c.flags.http_service && (c.name.empty() || c.name == "kvasir-http" || command.fullname == "hello");
   if (polls && command.has(Trait::kMonitoring)) return;
   const Settings& s = core_.settings;
   const int64_t values[3] = {static_cast<int64_t>(cost.ns / 1000), static_cast<int64_t>(cost.request_bytes),
