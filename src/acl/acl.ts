@@ -279,6 +279,15 @@ export class Acl {
     return selectors.some((selector) => selector.allows(command));
   }
 
+  /** In ascending order. Null if the user may use all. A selector without commands grants none. */
+  databasesOf(name: string): number[] | null {
+    const granting = (this.#users.get(name)?.compile(this.#roles).selectors ?? []).filter(
+      ({ commands, firstArguments }) => commands.includes(1) || firstArguments.length > 0,
+    );
+    if (granting.some(({ allDatabases }) => allDatabases)) return null;
+    return [...new Set(granting.flatMap(({ databases }) => databases))].sort((a, b) => a - b);
+  }
+
   closeClientsOf(name: string): void {
     const user = this.#users.get(name);
     if (user === undefined) return;

@@ -47,3 +47,8 @@ export function hidesDatabases(info: Fields): boolean {
 export function protectedDatabases(info: Fields): number[] {
   return info.noeviction_databases?.split(',').map(Number) ?? [];
 }
+
+/** From INFO dbstats. Null if the user may use all databases. */
+export function allowedDatabases(info: Fields): number[] | null {
+  return info.allowed_databases ? info.allowed_databases.split(',').map(Number) : null;
+}

@@ -13,6 +13,14 @@ export function asTyped(bytes: Bytes): string {
   return decodeUtf8(bytes) ?? printable(bytes, '\\');
 }
 
+/** Escapes the spaces at both ends of a printable() text, which would not be seen. */
+export function withVisibleEnds(text: string): string {
+  const escaped = (spaces: string): string => encodeUtf8(spaces).replace(/./gs, (byte) => `\\x${hex(byte)}`);
+  const start = text.length - text.trimStart().length;
+  const end = Math.max(start, text.trimEnd().length);
+  return escaped(text.slice(0, start)) + text.slice(start, end) + escaped(text.slice(end));
+}
+
 function unescapeByte(sequence: string, hexDigits: string | undefined): string | undefined {
   return hexDigits
     ? String.fromCharCode(Number.parseInt(hexDigits, 16))

@@ -3,12 +3,15 @@ import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { ClusterStatus, GroupStatus, Health, NodeHealth, Problem } from '../http/api/contract.js';
 import { call } from './api.js';
-import { Badge } from './components/feedback.js';
+import { Badge, Notice } from './components/feedback.js';
 import { type Query, useQuery } from './hooks.js';
 
 const GROUP_POLL_MS = 1000;
 /** A cluster's status costs a request to each node, so it is read less often while no screen shows it in full. */
 const CLUSTER_POLL_MS = { shown: 2000, background: 10_000, off: undefined };
+
+const MAX_NAMED_SOURCES = 3;
+const MAX_NAMED_NODES = 10;
 
 const UNKNOWN: Problem = { label: 'unknown', detail: 'The console has no current report.', isDown: false };
 
@@ -47,5 +50,32 @@ export function NodeState({ problem, healthy }: { problem: Problem | null; healt
     <span title={problem.detail}>
       <Badge tone={problem === UNKNOWN ? 'plain' : problem.isDown ? 'bad' : 'warn'}>{problem.label}</Badge>
     </span>
+  );
+}
+
+/** Names the nodes that are not healthy. */
+export function NodeProblems({ nodes }: Health): VNode | null {
+  const troubled = nodes.filter(({ problem }) => problem !== null && problem !== UNKNOWN);
+  return troubled.length === 0 ? null : <Notice tone="warn">Not healthy: {listNodes(troubled)}.</Notice>;
+}
+
+/** Names the nodes whose data a screen shows. */
+export function DataSource({ nodes }: { nodes: readonly NodeHealth[] }): VNode | null {
+  if (nodes.length === 0) return null;
+  return (
+    <p class="muted source">
+      Data from {nodes.length > MAX_NAMED_SOURCES ? `all ${nodes.length} primaries` : listNodes(nodes)}
+    </p>
+  );
+}
+
+function listNodes(nodes: readonly NodeHealth[]): string {
+  const named = nodes.toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+  const more = nodes.length > MAX_NAMED_NODES ? ` and ${nodes.length - MAX_NAMED_NODES} more` : '';
+  return (
+    named
+      .slice(0, MAX_NAMED_NODES)
+      .map((node) => `${node.name} (${describeRole(node)})`)
+      .join(', ') + more
   );
 }

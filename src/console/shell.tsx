@@ -1,8 +1,8 @@
 /** The frame around the screens: navigation, the connection state and the choice of a node. */
 
 import type { VNode } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Health, SessionInfo } from '../http/api/contract.js';
+import { useContext, useEffect, useRef, useState } from 'preact/hooks';
+import type { Health, NodeHealth, SessionInfo } from '../http/api/contract.js';
 import { type ApiError, call, hasCredentials, signOut } from './api.js';
 import { printable } from './bytes.js';
 import { ClientsScreen } from './clients/clients.js';
@@ -17,8 +17,9 @@ import { Badge, Notice } from './components/feedback.js';
 import { Brand } from './components/layout.js';
 import { DatabasesScreen } from './databases/screen.js';
 import { MemberPicker } from './group/members.js';
-import { useClusterStatus, useGroupStatus } from './health.js';
+import { DataSource, NodeProblems, useClusterStatus, useGroupStatus } from './health.js';
 import { LateError, useQuery, useWindowEvent } from './hooks.js';
+import { AllowedDatabases } from './keys/database-picker.js';
 import { KeysScreen } from './keys/screen.js';
 import { MemoryScreen } from './memory/screen.js';
 import { addSample, type History } from './overview/history.js';
@@ -39,6 +40,8 @@ const SCREENS = {
   log: 'Command log',
 };
 type ScreenName = keyof typeof SCREENS;
+/** They show the node that the user has picked. The others show the keys' owners. */
+const NODE_SCREENS: readonly ScreenName[] = ['overview', 'command', 'clients', 'log'];
 
 export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: () => void }): VNode {
   useWindowEvent('hashchange');
@@ -49,8 +52,10 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
   // A URL that names only a screen keeps the database.
   const lastDb = useRef(0);
   if (location.hash.includes('?')) lastDb.current = parseSelection(location.hash).db;
-  const db = lastDb.current;
-  const selection = { ...parseSelection(location.hash), db };
+  const allowed = useContext(AllowedDatabases);
+  const db = allowed?.includes(lastDb.current) === false ? allowed[0]! : lastDb.current;
+  // The key of the same name in another database is another key.
+  const selection = db === lastDb.current ? { ...parseSelection(location.hash), db } : { db, key: null };
   const [picked, setPicked] = useState('');
   const group = useGroupStatus();
   const members = group.data?.nodes ?? [];
@@ -81,6 +86,14 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
   const cluster = useClusterStatus(!isJudged ? 'off' : isShown ? 'shown' : 'background');
   const health: Health | undefined = cluster.data ?? group.data;
   const viewed = health?.nodes.find(({ id, myself }) => (node === '' ? myself : id === node));
+  const owners: readonly NodeHealth[] =
+    cluster.data?.nodes.filter(({ slots }) => slots.length > 0) ??
+    members.filter(({ isServingPrimary }) => isServingPrimary);
+  const sources = NODE_SCREENS.includes(screen)
+    ? [viewed ?? []].flat()
+    : owners.length > 0
+      ? owners
+      : members.filter(({ myself }) => myself);
   const picker = session.clustered ? (
     <NodePicker node={node} judged={cluster.data?.nodes} onChange={setPicked} />
   ) : (
@@ -115,8 +128,10 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
         </div>
       </header>
       <main class="stack">
+        {health && !offline && <DataSource nodes={sources} />}
         {offline && <Notice tone="bad">Connection lost. Reconnecting…</Notice>}
         {health?.outage && <Notice tone="bad">{health.outage}</Notice>}
+        {health && <NodeProblems {...health} />}
         {lateError && (
           <Notice tone="warn">
             An action that you have left has ended with this message: {lateError.message}
@@ -130,13 +145,7 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
         )}
         <div class={offline ? 'stack offline' : 'stack'}>
           {screen === 'overview' && (
-            <OverviewScreen
-              history={history}
-              viewed={viewed}
-              cluster={cluster.error ? undefined : cluster.data}
-              group={group.data}
-              picker={picker}
-            />
+            <OverviewScreen history={history} viewed={viewed} group={group.data} picker={picker} />
           )}
           {screen === 'cluster' && <ClusterScreen status={cluster} />}
           {screen === 'databases' && <DatabasesScreen clustered={session.clustered} />}

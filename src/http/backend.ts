@@ -31,6 +31,8 @@ export interface Backend {
   admit?(request: IncomingMessage, user?: string): void;
   /** False if a request can log in as `user`, or as the default user, without knowing a password. */
   needsPassword?(user?: string): boolean;
+  /** The databases that `user`, or the default user, may use. Null for all. */
+  databasesOf?(user?: string): number[] | null;
   /** By client id, the HTTP peer that each connection to the server last served. The service fills it, for ACL LOG. */
   readonly origins?: Map<number, string>;
   /** Why the server should get no traffic; null if it is ready. */

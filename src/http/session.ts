@@ -94,6 +94,11 @@ export class Session {
     return this.backend.readOnlyReason(this.credentials?.user ?? null);
   }
 
+  /** The databases that this user may use, or null for all. Undefined if the server runs in another process. */
+  get databases(): number[] | null | undefined {
+    return this.backend.databasesOf?.(this.credentials?.user);
+  }
+
   get commands(): CommandTable {
     return this.backend.commands;
   }

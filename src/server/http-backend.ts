@@ -56,6 +56,7 @@ export function createBackend(
     origins: server.acl.origins,
     admit: (request, user) => admit(server, tlsParameter, request, user),
     needsPassword: (user = DEFAULT_USER) => !isNopass(server, user),
+    databasesOf: (user = DEFAULT_USER) => server.acl.databasesOf(user),
     notReadyReason: () => notReadyReason(server),
     isInGroup: () => server.group !== null,
     role: () => roleOf(server),

@@ -4,14 +4,14 @@
  */
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { SlotMove, SlotRange } from '../../http/api/contract.js';
+import type { MoveFindings, SlotMove, SlotRange } from '../../http/api/contract.js';
 import { call } from '../api.js';
 import { Button, Form, type ReadField } from '../components/controls.js';
 import { ErrorNotice } from '../components/feedback.js';
 import { Dialog } from '../components/layout.js';
 import { plural } from '../format.js';
 import { useAction } from '../hooks.js';
-import { Preview } from './preview.js';
+import { Findings, Preview } from './preview.js';
 import { NodeName } from './shards.js';
 import { countSlots, formatRanges, parseRanges, primariesOf, type ShardNode } from './slots.js';
 
@@ -33,12 +33,15 @@ function workingPrimaries(nodes: readonly ShardNode[]): ShardNode[] {
 
 function PlanDialog({ title, plan, nodes, keysBySlot, onClose, children }: PlanDialogProps): VNode {
   const [moves, setMoves] = useState<SlotMove[]>();
+  const [findings, setFindings] = useState<MoveFindings>();
   const { run, busy, error } = useAction();
   const total = countSlots(moves?.flatMap(({ slots }) => slots) ?? []);
   const start = (): void => run(() => call('migrate', { moves: moves! }).then(onClose));
   const preview = async (field: ReadField): Promise<void> => {
     setMoves(undefined);
-    setMoves(await plan(field));
+    const planned = await plan(field);
+    setFindings(await call('check-moves', { moves: planned }));
+    setMoves(planned);
   };
   const isStarting = busy && moves !== undefined;
   return (
@@ -48,6 +51,7 @@ function PlanDialog({ title, plan, nodes, keysBySlot, onClose, children }: PlanD
           {children}
         </fieldset>
         {moves && <Preview nodes={nodes} moves={moves} keysBySlot={keysBySlot} />}
+        {moves && findings && <Findings {...findings} />}
         <ErrorNotice error={error} />
         <div class="row end">
           {isStarting && (
@@ -61,7 +65,11 @@ function PlanDialog({ title, plan, nodes, keysBySlot, onClose, children }: PlanD
           <Button primary={total === 0} disabled={busy}>
             Preview
           </Button>
-          <Button primary={total > 0} disabled={busy || total === 0} onClick={start}>
+          <Button
+            primary={total > 0}
+            disabled={busy || total === 0 || findings?.obstacles.length !== 0}
+            onClick={start}
+          >
             {total > 0 ? `Move ${plural(total, 'slot')}` : 'Move'}
           </Button>
         </div>

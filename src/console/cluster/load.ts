@@ -18,6 +18,8 @@ export interface Load {
 async function sample(previous: Load | undefined): Promise<Load> {
   const totals = await call('slot-load', {});
   const sampledAt = performance.now();
+  if (previous !== undefined && previous.totals.source !== totals.source)
+    return { ...previous, totals, sampledAt, keys: totals.keys };
   const rates = (name: 'cpuUsec' | 'networkBytes'): number[] | undefined => {
     const before = previous?.totals[name];
     if (!before) return undefined;

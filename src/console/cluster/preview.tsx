@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { SlotMove } from '../../http/api/contract.js';
+import type { MoveFindings, SlotMove } from '../../http/api/contract.js';
 import { Notice } from '../components/feedback.js';
 import { type Column, Table } from '../components/table.js';
 import { formatCount, plural } from '../format.js';
@@ -45,6 +45,15 @@ export function Preview({ nodes, moves, keysBySlot }: PreviewProps): VNode {
           {name} gives away its last slot and may become a replica.
         </Notice>
       ))}
+    </>
+  );
+}
+
+export function Findings({ warnings, obstacles }: MoveFindings): VNode {
+  return (
+    <>
+      {warnings.length > 0 && <Notice tone="warn">{warnings.join(' ')}</Notice>}
+      {obstacles.length > 0 && <Notice tone="bad">{obstacles.join(' ')}</Notice>}
     </>
   );
 }

@@ -1,5 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact';
-import { useLayoutEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { Button } from './controls.js';
 
 export function Brand(): VNode {
   return (
@@ -81,6 +82,7 @@ export function Dialog({
   small,
   bare,
   busy,
+  edits,
   onClose,
   children,
 }: {
@@ -90,10 +92,34 @@ export function Dialog({
   bare?: boolean;
   /** A write is on its way. Closing could not stop it, so the dialog stays until its outcome is known. */
   busy?: boolean;
+  /** It takes text that would be lost, so Escape asks first once the user has typed. */
+  edits?: boolean;
   onClose: () => void;
   children: ComponentChildren;
 }): VNode {
   const dialog = useRef<HTMLDialogElement>(null);
+  const [draft, setDraft] = useState<'untouched' | 'changed' | 'asking'>('untouched');
+  const stays = busy || draft !== 'untouched';
+  const lastEdited = useRef<HTMLElement>(null);
+  const onInput = ({ target }: Event): void => {
+    lastEdited.current = target as HTMLElement;
+    if (edits) setDraft('changed');
+  };
+  const keepEditing = (): void => {
+    setDraft('changed');
+    lastEdited.current?.focus();
+  };
+  // On the window, because the focus leaves the dialog when its button is disabled or removed.
+  useLayoutEffect(() => {
+    const onKeyDown = (event: KeyboardEvent): void => {
+      if (event.key !== 'Escape' || event.isComposing || !stays) return;
+      // It would close a dialog behind this one.
+      event.preventDefault();
+      if (!busy) setDraft('asking');
+    };
+    addEventListener('keydown', onKeyDown);
+    return () => removeEventListener('keydown', onKeyDown);
+  }, [stays, busy]);
   useLayoutEffect(() => {
     const opener = document.activeElement as HTMLElement | null;
     dialog.current!.showModal();
@@ -106,10 +132,22 @@ export function Dialog({
       class={bare ? 'bare' : `card stack${small ? ' small' : ''}`}
       aria-label={title}
       // Not every browser has `closedby`, and a second Escape cannot be cancelled.
-      closedby={busy ? 'none' : 'closerequest'}
-      onClose={busy ? () => dialog.current!.showModal() : onClose}
+      closedby={stays ? 'none' : 'closerequest'}
+      onClose={stays ? () => dialog.current!.showModal() : onClose}
+      onInput={onInput}
     >
       {!bare && <h1>{title}</h1>}
+      {draft === 'asking' && !busy && (
+        <div class="notice warn row spread" role="alert">
+          Discard your changes?
+          <div class="row">
+            <Button onClick={keepEditing}>Keep editing</Button>
+            <Button danger onClick={onClose}>
+              Discard
+            </Button>
+          </div>
+        </div>
+      )}
       {children}
     </dialog>
   );

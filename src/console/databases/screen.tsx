@@ -12,25 +12,26 @@ import { formatSelection } from '../selection.js';
 const POLL_MS = 2000;
 
 interface Row extends DatabaseStats {
-  /** Since the previous sample. Null for the first one, and after the counters have restarted. */
+  /** Since the previous sample. Null for the first one, and after the counters have restarted or become another node's. */
   readonly commandsPerSecond: number | null;
 }
 
 interface Sample {
   readonly atMs: number;
+  readonly source: string;
   readonly rows: readonly Row[];
 }
 
 async function takeSample(previous: Sample | undefined): Promise<Sample> {
-  const databases = await call('database-stats', {});
+  const { source, databases } = await call('database-stats', {});
   const atMs = performance.now();
   const earlier = new Map(previous?.rows.map(({ db, commands }) => [db, commands]));
   const rateOf = ({ db, commands }: DatabaseStats): number | null => {
     const before = earlier.get(db) ?? null;
-    if (previous === undefined || before === null || commands === null || commands < before) return null;
+    if (previous?.source !== source || before === null || commands === null || commands < before) return null;
     return (1000 * (commands - before)) / (atMs - previous.atMs);
   };
-  return { atMs, rows: databases.map((stats) => ({ ...stats, commandsPerSecond: rateOf(stats) })) };
+  return { atMs, source, rows: databases.map((stats) => ({ ...stats, commandsPerSecond: rateOf(stats) })) };
 }
 
 const figure = (title: string, name: keyof Row, format: Format, minor = false): Column<Row> => ({

@@ -80,7 +80,7 @@ export function AddDialog({ db, onClose, onSaved }: AddDialogProps): VNode {
   };
   const close = (): void => onClose(action.error?.isOutcomeUnknown ?? false);
   return (
-    <Dialog small title={`Add a key to database ${db}`} busy={action.busy} onClose={close}>
+    <Dialog small edits title={`Add a key to database ${db}`} busy={action.busy} onClose={close}>
       <Form class="stack" onSubmit={(field) => action.run(() => save(field))}>
         <div class="row">
           <input
@@ -119,6 +119,7 @@ export function AddElementDialog({ db, name, type, onClose, onSaved }: AddElemen
   return (
     <Dialog
       small
+      edits
       title={`Add ${ELEMENT_NOUNS[type]}${type === 'list' ? ' at the end' : ''}`}
       busy={action.busy}
       onClose={onClose}

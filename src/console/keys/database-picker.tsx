@@ -1,5 +1,5 @@
-import type { VNode } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { createContext, type VNode } from 'preact';
+import { useContext, useEffect, useRef } from 'preact/hooks';
 import { call, WRITE_ENDED } from '../api.js';
 import { Select } from '../components/controls.js';
 import { plural } from '../format.js';
@@ -11,6 +11,9 @@ const POLL_MS = 10_000;
 const USUAL_DATABASES = 16;
 const MAX_EMPTY_DATABASES = 1024;
 
+/** The databases that the user may use, or null for all. */
+export const AllowedDatabases = createContext<readonly number[] | null>(null);
+
 interface DatabasePickerProps {
   db: number;
   onChange?: (db: number) => void;
@@ -21,7 +24,8 @@ export function DatabasePicker({
   db,
   onChange = (chosen) => select({ db: chosen, key: null }),
 }: DatabasePickerProps): VNode {
-  const { data: count } = useQuery(() => call('database-count', {}), []);
+  const allowed = useContext(AllowedDatabases);
+  const { data: count } = useQuery(async () => (allowed ? 0 : call('database-count', {})), []);
   const { data = [], error, refresh } = useQuery(() => call('databases', {}), [], POLL_MS);
   const writes = useWindowEvent(WRITE_ENDED);
   useEffect(() => {
@@ -33,7 +37,7 @@ export function DatabasePicker({
     if (input.current) input.current.value = String(db);
   }, [db]);
   // A user without INFO can still read keys.
-  if (error?.status === 403) {
+  if (error?.status === 403 && allowed === null) {
     return (
       <label class="row">
         Database
@@ -50,7 +54,9 @@ export function DatabasePicker({
   const options: Record<string, string> = { [db]: `Database ${db}` };
   const offered = count === undefined ? 0 : Math.min(count ?? USUAL_DATABASES, MAX_EMPTY_DATABASES);
   for (let empty = 0; empty < offered; empty++) options[empty] = `Database ${empty}`;
+  for (const own of allowed ?? []) options[own] = `Database ${own}`;
   for (const { db, keys, isProtected } of data) {
+    if (allowed?.includes(db) === false) continue;
     const facts = ` (${plural(keys, 'key')}${isProtected ? ', never evicted' : ''})`;
     options[db] = `Database ${db}${error ? '' : facts}`;
   }

@@ -126,7 +126,12 @@ export function EditDialog(props: EditorProps): VNode {
     </span>
   );
   return (
-    <Dialog title={type === 'zset' ? 'Edit score' : 'Edit value'} busy={action.busy} onClose={props.onClose}>
+    <Dialog
+      edits
+      title={type === 'zset' ? 'Edit score' : 'Edit value'}
+      busy={action.busy}
+      onClose={props.onClose}
+    >
       <Facts
         inline
         facts={{ Key: text(key), [ELEMENT_LABELS[type] ?? 'Member']: element !== null && text(element) }}

@@ -1,11 +1,12 @@
 import { type ComponentChildren, createContext, type VNode } from 'preact';
 import { useContext, useMemo, useState } from 'preact/hooks';
 import type { Bytes, Excerpt } from '../../http/api/contract.js';
-import { printable, startOf } from '../bytes.js';
+import { printable, startOf, withVisibleEnds } from '../bytes.js';
 import { JsonText } from '../components/json-text.js';
 import { formatBytes } from '../format.js';
 import { asJsonContainer, hasJsonEscapes } from '../json.js';
 import { shortenNames } from '../long-names.js';
+import { formatSelection } from '../selection.js';
 
 const COLLAPSED_BYTES = 200;
 
@@ -21,7 +22,17 @@ export function Names({ names, children }: { names: readonly Bytes[]; children: 
 /** A name in full, or shortened if it is one of the Names. */
 export function NameText({ bytes }: { bytes: Bytes }): VNode {
   const pieces = useContext(ShortNames).get(bytes) ?? [bytes];
-  return <bdi>{pieces.map((piece) => printable(piece)).join('…') || '(empty name)'}</bdi>;
+  return <bdi>{withVisibleEnds(pieces.map((piece) => printable(piece)).join('…')) || '(empty name)'}</bdi>;
+}
+
+/** Opens the key on the Keys screen, unless its name is truncated. */
+export function KeyLink({ db, name }: { db: number; name: Excerpt }): VNode {
+  if (!isWhole(name)) return <ExcerptText {...name} />;
+  return (
+    <a class="name" href={formatSelection('keys', { db, key: name.bytes })}>
+      <NameText bytes={name.bytes} />
+    </a>
+  );
 }
 
 /** Stored bytes as text. A long string starts collapsed. Characters in `keep` are not escaped. */
@@ -34,7 +45,7 @@ export function ExcerptText({ bytes, length, keep = '' }: Excerpt & { keep?: str
   const hasEnd = bytes.length === length && (!isCollapsed || shortNames.has(bytes));
   return (
     <>
-      <bdi>{pieces.map((piece) => printable(piece, keep)).join('…')}</bdi>
+      <bdi>{withVisibleEnds(pieces.map((piece) => printable(piece, keep)).join('…'))}</bdi>
       {pieces.join('').length < length && (
         <span class="muted">
           {!hasEnd && '…'} ({formatBytes(length)})

@@ -121,6 +121,9 @@ export function KeyDetail({ db, name, onClose, onRenamed, onLoad }: KeyDetailPro
           <Notice tone="warn">This key has changed since it was shown. Refresh to see its value.</Notice>
         )}
         <Facts inline facts={factsOf(page)} />
+        {filter !== '' && page.next !== null && (
+          <Notice tone="info">More elements may match. Choose Next to continue the scan.</Notice>
+        )}
         <ValueView
           page={page}
           pager={pager}

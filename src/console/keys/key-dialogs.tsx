@@ -111,7 +111,7 @@ export function RenameDialog({
     onSaved(to);
   };
   return (
-    <Dialog small title="Rename this key" busy={action.busy} onClose={onClose}>
+    <Dialog small edits title="Rename this key" busy={action.busy} onClose={onClose}>
       <KeyName name={name} />
       <Form class="stack" onSubmit={(field) => action.run(() => save(readTyped(field, 'to')))}>
         <input

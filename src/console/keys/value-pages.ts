@@ -20,12 +20,11 @@ interface Position {
 const START: Position = { trail: [''], filter: '', type: '' };
 
 /** Where to go instead of showing this page, or null. */
-function redirect(position: Position, { type, length, rows, next }: ValuePage): Position | null {
+function redirect(position: Position, { type, length }: ValuePage): Position | null {
   const { trail, filter } = position;
   if (type === 'none' || position === START) return null;
   if (type !== position.type) return trail.length > 1 || filter !== '' ? START : null;
-  if (filter !== '')
-    return rows.length === 0 && next !== null ? { ...position, trail: trail.with(-1, next) } : null;
+  if (filter !== '') return null;
   if (!OFFSET_TYPES.includes(type) || trail.length === 1 || Number(trail.at(-1)) < length) return null;
   return { ...position, trail: trail.filter((cursor) => cursor === '' || Number(cursor) < length) };
 }

@@ -11,16 +11,31 @@ import { DatabasePicker } from '../keys/database-picker.js';
 import { KeyDetail } from '../keys/key-detail.js';
 import { sumOf, totalsOf, weigh } from './estimate.js';
 import { Prefixes } from './prefixes.js';
-import { type Sample, takeSample } from './sampler.js';
+import {
+  type KeyChange,
+  type KeyChanges,
+  MAX_WHOLE_KEYS,
+  type Sample,
+  takeSample,
+  withChanges,
+} from './sampler.js';
 import { HottestKeys, LargestKeys } from './top-keys.js';
 
-const SIZES = Object.fromEntries(
-  [1000, 10_000, 100_000].map((size) => [size, `Sample ${plural(size, 'key')}`]),
-);
+const SIZES = {
+  ...Object.fromEntries([1000, 10_000, 100_000].map((size) => [size, `Sample ${plural(size, 'key')}`])),
+  auto: `All keys, if at most ${formatCount(MAX_WHOLE_KEYS)}`,
+};
 /** Limits how often the screen renders, because each rendering groups and sorts the whole sample. */
 const RENDER_INTERVAL_MS = 500;
 
-function useSample(db: number, size: number, clustered: boolean): Query<Sample> & { stop: () => void } {
+interface SampleQuery extends Query<Sample> {
+  readonly stop: () => void;
+  /** Corrects the sample for a key that the user has opened. */
+  readonly note: (key: Bytes, now: KeyChange) => void;
+}
+
+function useSample(db: number, size: number | 'auto', clustered: boolean): SampleQuery {
+  const [changes, setChanges] = useState<KeyChanges>([]);
   const [state, setState] = useState<{ data?: Sample; error?: ApiError }>({});
   const [runs, setRuns] = useState(0);
   const stop = useRef(() => {});
@@ -41,13 +56,22 @@ function useSample(db: number, size: number, clustered: boolean): Query<Sample> 
       }
     };
     setState({});
+    setChanges([]);
     collect().catch((error) => stopped || setState({ error }));
     return () => {
       stopped = true;
     };
   }, [db, size, runs]);
+  const data = useMemo(
+    () => state.data && { ...state.data, nodes: state.data.nodes.map((node) => withChanges(node, changes)) },
+    [state.data, changes],
+  );
   return {
-    data: state.data,
+    data,
+    note: (key, now) =>
+      setChanges((before) =>
+        JSON.stringify(before.at(-1)) === JSON.stringify([key, now]) ? before : [...before, [key, now]],
+      ),
     error: state.error,
     refresh: () => setRuns(runs + 1),
     stop: () => stop.current(),
@@ -92,9 +116,12 @@ function Report({ sample, onOpen }: { sample: Sample; onOpen: (key: Bytes) => vo
 }
 
 export function MemoryScreen({ db, clustered }: { db: number; clustered: boolean }): VNode {
-  const [size, setSize] = useState('10000');
+  const [size, setSize] = useState('auto');
   const [opened, setOpened] = useState<{ db: number; key: Bytes } | null>(null);
-  const query = useSample(db, Number(size), clustered);
+  const query = useSample(db, size === 'auto' ? size : Number(size), clustered);
+  const note = (now: KeyChange): void => {
+    if (opened?.db === db) query.note(opened.key, now);
+  };
   const close = (): void => setOpened(null);
   return (
     <>
@@ -117,7 +144,11 @@ export function MemoryScreen({ db, clustered }: { db: number; clustered: boolean
             db={opened.db}
             name={opened.key}
             onClose={close}
-            onRenamed={(key) => setOpened({ ...opened, key })}
+            onRenamed={(key) => {
+              note({ name: key, memory: null });
+              setOpened({ ...opened, key });
+            }}
+            onLoad={({ type, memory }) => note(type === 'none' ? null : { name: opened.key, memory })}
           />
         </Dialog>
       )}

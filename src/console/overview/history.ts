@@ -67,13 +67,16 @@ export function addSample(previous: History | undefined, { info: text, latency }
 
   const commands = commandRates(previous.info, info, seconds);
   const lookups = growth('keyspace_hits') + growth('keyspace_misses');
+  // The offset also grows for the AOF, and for a replica that has gone.
+  const replicates =
+    (Number(info.connected_slaves) > 0 || info.master_link_status === 'up') &&
+    info.master_replid === previous.info.master_replid;
   const point: Point = {
     ...levels,
     requests: commands.reduce((sum, { perSecond }) => sum + perSecond, 0),
     errors: Math.max(0, growth('total_error_replies')) / seconds,
     hitRate: lookups > 0 ? (100 * growth('keyspace_hits')) / lookups : null,
-    replicated:
-      info.master_replid === previous.info.master_replid ? growth('master_repl_offset') / seconds : null,
+    replicated: replicates ? growth('master_repl_offset') / seconds : null,
     p50: percentile(previous.latency, latency, 0.5),
     p99: percentile(previous.latency, latency, 0.99),
     ...(info.tier_status !== undefined && {

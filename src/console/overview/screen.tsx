@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { type Fields, keyCount, protectedDatabases } from '../../base/info-text.js';
 import { productOf } from '../../base/product.js';
-import type { GroupStatus, Health, NodeHealth } from '../../http/api/contract.js';
+import type { GroupStatus, NodeHealth } from '../../http/api/contract.js';
 import { DifferencesCard } from '../components/differences.js';
 import { Empty, Loaded, Notice } from '../components/feedback.js';
 import { Card, Facts, Heading } from '../components/layout.js';
@@ -114,6 +114,7 @@ function Dashboard({ info, points, latency, commands, isCurrent }: History & { i
           points={points}
           format={formatBytes}
           series={{ replicated: 'per second', lag: 'lag' }}
+          placeholder="Nothing is replicated"
         >
           {isCurrent && <ReplicationStatus info={info} />}
         </Chart>
@@ -140,27 +141,15 @@ function describeNode({ data, error }: Query<History>, judged: NodeHealth | unde
   return `${role}, ${productOf(info)}, up ${formatSeconds(Number(info.uptime_in_seconds))}`;
 }
 
-/** Names the nodes of a cluster that are not healthy. A group's card lists all of its nodes. */
-function ClusterProblems({ nodes }: Health): VNode | null {
-  const troubled = nodes.filter(({ problem }) => problem !== null);
-  if (troubled.length === 0) return null;
-  return (
-    <Notice tone="warn">
-      Not healthy: {troubled.map((node) => `${node.name} (${describeRole(node)})`).join(', ')}.
-    </Notice>
-  );
-}
-
 interface OverviewProps {
   history: Query<History>;
   /** The node of `history`, in a cluster or group. */
   viewed: NodeHealth | undefined;
-  cluster: Health | undefined;
   group: GroupStatus | undefined;
   picker: ComponentChildren;
 }
 
-export function OverviewScreen({ history, viewed, cluster, group, picker }: OverviewProps): VNode {
+export function OverviewScreen({ history, viewed, group, picker }: OverviewProps): VNode {
   const members = group?.nodes ?? [];
   const detail = describeNode(history, viewed).replace(/^./, (initial) => initial.toUpperCase());
   return (
@@ -169,7 +158,6 @@ export function OverviewScreen({ history, viewed, cluster, group, picker }: Over
         {picker}
         {members.length > 1 && <SwitchOver members={members} />}
       </Heading>
-      {cluster && <ClusterProblems {...cluster} />}
       {group && <GroupCard {...group} />}
       <div class="stack">
         <Loaded query={history}>

@@ -8,16 +8,17 @@ import { ErrorNotice } from '../components/feedback.js';
 import { Card } from '../components/layout.js';
 import { type Column, Table } from '../components/table.js';
 import { useQuery } from '../hooks.js';
-import { ExcerptText, Names } from '../keys/excerpt.js';
+import { ExcerptText, KeyLink, Names } from '../keys/excerpt.js';
 
 const POLL_MS = 5000;
 const SCAN_PAUSE_MS = 100;
 /** Keeps a request within the limit of a body. A key with a longer name stays listed only until the next request. */
 const MAX_KNOWN_NAME_BYTES = 1024;
 
-const COLUMNS: Column<LeftOutKey>[] = [
-  { title: 'Key', kind: 'data', cell: ({ key }) => <ExcerptText {...key} /> },
+const columnsFor = (db: number): Column<LeftOutKey>[] => [
+  { title: 'Key', kind: 'data', cell: ({ key }) => <KeyLink db={db} name={key} /> },
   { title: 'Field', kind: 'data', cell: ({ fields }) => fields.map((name) => printable(name)).join(' or ') },
+  { title: 'Value', kind: 'data', cell: ({ value }) => value && <ExcerptText {...value} /> },
   { title: 'Reason', kind: 'data', cell: ({ reason }) => printable(reason ?? 'Invalid value') },
 ];
 
@@ -63,7 +64,7 @@ export function LeftOut(props: LeftOutProps): VNode | null {
       <ErrorNotice error={error} />
       {data !== undefined && data.keys.length > 0 && (
         <Names names={data.keys.map(({ key }) => key.bytes)}>
-          <Table columns={COLUMNS} rows={data.keys} />
+          <Table columns={columnsFor(props.db)} rows={data.keys} />
         </Names>
       )}
       {data !== undefined && isFull(data) && <p class="muted">There may be more.</p>}

@@ -7,7 +7,7 @@ import { Empty, Loaded } from '../components/feedback.js';
 import { type Column, Table } from '../components/table.js';
 import { plural } from '../format.js';
 import { useQuery } from '../hooks.js';
-import { ExcerptText, isWhole, Names, ValueText } from '../keys/excerpt.js';
+import { ExcerptText, isWhole, KeyLink, Names, ValueText } from '../keys/excerpt.js';
 import { Pager } from '../keys/pager.js';
 
 interface Similarity {
@@ -32,8 +32,8 @@ const DISTANCE: Column<SearchHit> = {
   cell: ({ distance }) => (distance === null ? '' : `${rounded(distance)}`),
 };
 
-const columnsFor = (onSimilar: (similarity: Similarity) => void): Column<SearchHit>[] => [
-  { title: 'Key', kind: 'data', cell: ({ key }) => <ExcerptText {...key} /> },
+const columnsFor = (db: number, onSimilar: (similarity: Similarity) => void): Column<SearchHit>[] => [
+  { title: 'Key', kind: 'data', cell: ({ key }) => <KeyLink db={db} name={key} /> },
   {
     title: 'Content',
     kind: 'data',
@@ -71,7 +71,7 @@ const columnsFor = (onSimilar: (similarity: Similarity) => void): Column<SearchH
 
 export function Results(search: Search): VNode {
   const [similarity, setSimilarity] = useState<Similarity>();
-  const columns = columnsFor(setSimilarity);
+  const columns = columnsFor(search.db, setSimilarity);
   if (similarity === undefined) return <Pages search={search} columns={columns} />;
   return (
     <>

@@ -67,14 +67,14 @@ export function SearchScreen({ selection }: { selection: Selection }): VNode {
           <p class="muted">Indexes not shown: {formatCount(total - indexes.length)}</p>
         )}
       </div>
+      {indexes.length > 0 && (
+        <QueryForm key={db} selection={selection} names={indexes.map(({ name }) => name)} />
+      )}
       {indexes
         .filter(({ failures, progress }) => failures && progress === 1)
         .map(({ name, failures }) => (
           <LeftOut key={`${db} ${name}`} db={db} index={name} failures={failures!} />
         ))}
-      {indexes.length > 0 && (
-        <QueryForm key={db} selection={selection} names={indexes.map(({ name }) => name)} />
-      )}
     </>
   );
 }

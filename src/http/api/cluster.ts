@@ -136,5 +136,5 @@ export const slotLoad: Endpoint<'slot-load'> = async (session) => {
       }
     }
   }
-  return { keys, cpuUsec, networkBytes };
+  return { source: owners.map(({ id }) => id).join(), keys, cpuUsec, networkBytes };
 };

@@ -10,7 +10,6 @@ import { refusalOf, warningOf } from './command-rules.js';
 import { type Bytes, CLIENT_NAME, type CommandReply, type NodeId } from './contract.js';
 import type { Endpoint } from './input.js';
 import { openDatabase } from './keys.js';
-import { isPolling } from './server.js';
 import { sendWrite } from './writes.js';
 
 const MAX_REDIRECTS = 5;
@@ -72,8 +71,8 @@ export const runCommand: Endpoint<'command'> = async (session, input) => {
   const warning = warningOf(command, args);
   const open = async (id: NodeId): Promise<Connection> => {
     const node = await openDatabase(session, id, db);
-    // Under the usual name, the command log would take a typed SCAN or INFO for polling.
-    if (command && isPolling(command.fullName)) await node.ask(['HELLO', 2, 'SETNAME', `${CLIENT_NAME}-run`]);
+    // Under the usual name, the command log and the database's counters would take a typed read for polling.
+    await node.ask(['HELLO', 2, 'SETNAME', `${CLIENT_NAME}-run`]);
     return node;
   };
   let node = await open(input.bytes('node'));

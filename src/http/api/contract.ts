@@ -37,7 +37,10 @@ export interface Api {
   commandlog(input: { node: NodeId; log: CommandLog }): LogPage;
   /** `isProtected` is there if `noeviction-databases` names the database on every node that has keys. */
   databases(input: None): { db: number; keys: number; isProtected?: true }[];
-  'database-stats'(input: None): DatabaseStats[];
+  /** `source` changes when the counters become those of other processes, as after a switchover. */
+  'database-stats'(input: None): { source: string; databases: DatabaseStats[] };
+  /** In ascending order. Null if the user may use all, or if the server does not tell. */
+  'allowed-databases'(input: None): number[] | null;
   /** Null if the user may not run CONFIG GET. */
   'database-count'(input: None): number | null;
   keys(input: { db: number; pattern: Bytes; type: string; cursor: string }): KeyPage;
@@ -99,6 +102,8 @@ export interface Api {
   'slot-load'(input: None): SlotLoad;
   'plan-move'(input: { slots: readonly SlotRange[]; to: NodeId }): SlotMove[];
   'plan-rebalance'(input: { weights: readonly { node: NodeId; weight: number }[] }): SlotMove[];
+  /** What the moves would do to the targets' memory and databases. `migrate` refuses them if there are obstacles. */
+  'check-moves'(input: { moves: readonly SlotMove[] }): MoveFindings;
   migrate(input: { moves: readonly SlotMove[] }): null;
   'cancel-migrations'(input: { node: NodeId }): null;
 }
@@ -112,6 +117,7 @@ export const READING: ReadonlySet<string> = new Set<keyof Api>([
   'databases',
   'database-stats',
   'database-count',
+  'allowed-databases',
   'keys',
   'value',
   'element',
@@ -127,6 +133,7 @@ export const READING: ReadonlySet<string> = new Set<keyof Api>([
   'slot-load',
   'plan-move',
   'plan-rebalance',
+  'check-moves',
 ]);
 
 export type InputOf<Name extends keyof Api> = Parameters<Api[Name]>[0];
@@ -360,7 +367,9 @@ export interface LeftOutKey {
   readonly key: Excerpt;
   /** The field with the invalid value, or without a `reason` all fields that may have one. */
   readonly fields: Bytes[];
-  /** The server keeps only the last one of each field. */
+  /** The invalid value, if the user may read it. */
+  readonly value: Excerpt | null;
+  /** In the server's words only for the last failure of each field. */
   readonly reason: Bytes | null;
 }
 
@@ -466,6 +475,11 @@ export interface SlotMove {
   readonly slots: readonly SlotRange[];
 }
 
+export interface MoveFindings {
+  readonly warnings: readonly string[];
+  readonly obstacles: readonly string[];
+}
+
 export interface MigrationStatus extends SlotMove {
   readonly name: string;
   /** Unix seconds. */
@@ -485,6 +499,8 @@ export interface ClusterStatus extends Health<NodeStatus> {
 
 /** Totals by slot. CPU time and traffic need `cluster-slot-stats-enabled`. */
 export interface SlotLoad {
+  /** It changes when another node's counters take the place of a primary's. */
+  readonly source: string;
   readonly keys: number[];
   readonly cpuUsec: number[] | null;
   readonly networkBytes: number[] | null;

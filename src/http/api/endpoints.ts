@@ -3,14 +3,15 @@ import type { Session } from '../session.js';
 import { clusterStatus, listNodes, slotLoad } from './cluster.js';
 import { runCommand } from './command.js';
 import { type Api, READING } from './contract.js';
+import { countDatabases, listAllowedDatabases, listDatabases, measureDatabases } from './databases.js';
 import { listDifferences } from './differences.js';
 import { addElement, readElement, removeElement, replaceElement } from './element-edits.js';
 import { groupStatus, switchOver } from './group.js';
 import type { Endpoint, Input } from './input.js';
 import { createKey, deleteKey, renameKey, setTtl } from './key-edits.js';
-import { countDatabases, listDatabases, measureDatabases, scanKeys } from './keys.js';
+import { scanKeys } from './keys.js';
 import { findLeftOut } from './left-out.js';
-import { cancelMigrations, migrate, planMove, planRebalance } from './moves.js';
+import { cancelMigrations, checkMoves, migrate, planMove, planRebalance } from './moves.js';
 import { sampleKeys, sampleSources } from './sample.js';
 import { listIndexes, searchIndex } from './search.js';
 import { commandLog, describeSession, listClients, stats } from './server.js';
@@ -24,6 +25,7 @@ const ENDPOINTS: { [Name in keyof Api]: Endpoint<Name> } = {
   databases: listDatabases,
   'database-stats': measureDatabases,
   'database-count': countDatabases,
+  'allowed-databases': listAllowedDatabases,
   keys: scanKeys,
   value: readValue,
   element: readElement,
@@ -48,6 +50,7 @@ const ENDPOINTS: { [Name in keyof Api]: Endpoint<Name> } = {
   'slot-load': slotLoad,
   'plan-move': planMove,
   'plan-rebalance': planRebalance,
+  'check-moves': checkMoves,
   migrate,
   'cancel-migrations': cancelMigrations,
 };

@@ -43,20 +43,24 @@ function takesJson(field: Attribute, value: unknown): boolean {
   });
 }
 
+export type FieldVerdict = 'valid' | 'unknown' | { readonly invalid: Bytes };
+
 /** A document without the field is valid. Returns 'unknown' if the user may not read it. */
 export async function checkField(
   node: Connection,
   key: Bytes,
   isJson: boolean,
   field: Attribute,
-): Promise<'valid' | 'invalid' | 'unknown'> {
+): Promise<FieldVerdict> {
   const reply = await node.request([isJson ? 'JSON.GET' : 'HGET', key, String(field.identifier)]);
   if (reply instanceof ReplyError) return 'unknown';
   if (typeof reply !== 'string') return 'valid';
-  if (!isJson) return takesText(field, reply) ? 'valid' : 'invalid';
+  if (!isJson) return takesText(field, reply) ? 'valid' : { invalid: reply };
   // A path that starts with `$` returns an array of its matches.
   const matches: unknown[] = String(field.identifier).startsWith('$')
     ? JSON.parse(reply)
     : [JSON.parse(reply)];
-  return matches.every((match) => takesJson(field, match)) ? 'valid' : 'invalid';
+  if (matches.every((match) => takesJson(field, match))) return 'valid';
+  const isWrapped = matches.length === 1 && String(field.identifier).startsWith('$');
+  return { invalid: isWrapped ? reply.slice(1, -1) : reply };
 }

@@ -1,17 +1,15 @@
-/** Lists databases and keys, in a cluster across all primaries. */
+/** Lists keys, in a cluster across all primaries. */
 
 import { createHash } from 'node:crypto';
-import { DATABASE_SECTIONS, sumDatabases } from '../../base/database-stats.js';
-import { type Fields, infoRows, protectedDatabases } from '../../base/info-text.js';
 import { startOf } from '../../base/printable.js';
 import type { Connection, Value } from '../../client/connection.js';
-import { readInfo } from '../../client/info.js';
 import { selectDatabase } from '../../client/select.js';
 import { HttpError } from '../errors.js';
 import { countOf, listOf } from '../replies.js';
 import { allOf, type Session } from '../session.js';
 import type { Bytes, Excerpt, KeySummary, NodeId, ValueRow } from './contract.js';
 import type { Endpoint } from './input.js';
+import { scanReadings } from './patterns.js';
 
 const PAGE_KEYS = 100;
 /** A request ends after this many SCAN calls even without a match, and the console asks again. */
@@ -51,32 +49,6 @@ export async function nodesWithKeys(session: Session): Promise<NodeId[]> {
   return (await session.nodes()).filter(({ slots }) => slots.count > 0).map(({ id }) => id);
 }
 
-async function readPrimaries(session: Session, ...sections: string[]): Promise<Fields[]> {
-  const ids = await nodesWithKeys(session);
-  return allOf(ids.map(async (id) => readInfo(await session.connect(id), ...sections)));
-}
-
-export const measureDatabases: Endpoint<'database-stats'> = async (session) =>
-  sumDatabases(await readPrimaries(session, ...DATABASE_SECTIONS));
-
-export const listDatabases: Endpoint<'databases'> = async (session) => {
-  const infos = await readPrimaries(session, 'keyspace', 'memory');
-  const totals = new Map([[0, 0]]);
-  for (const [db, { keys }] of infos.flatMap((info) => infoRows(info, 'db')))
-    totals.set(Number(db), (totals.get(Number(db)) ?? 0) + Number(keys));
-  const isProtected = (db: number) =>
-    infos.length > 0 && infos.every((info) => protectedDatabases(info).includes(db));
-  return [...totals]
-    .map(([db, keys]) => ({ db, keys, ...(isProtected(db) && { isProtected: true as const }) }))
-    .sort((a, b) => a.db - b.db);
-};
-
-export const countDatabases: Endpoint<'database-count'> = async ({ home, clustered }) => {
-  const reply = await home.request(['CONFIG', 'GET', clustered ? 'cluster-databases' : 'databases']);
-  // A cluster without the parameter has one database.
-  return Array.isArray(reply) ? (countOf(reply[1]) ?? 1) : null;
-};
-
 export interface ScanPage {
   /** Null in a cluster without slots. */
   readonly node: Connection | null;
@@ -114,15 +86,16 @@ export async function scanPage(
 }
 
 export const scanKeys: Endpoint<'keys'> = async (session, input) => {
-  const { node, names, next } = await scanPage(session, {
-    db: input.number('db'),
-    pattern: input.bytes('pattern'),
-    type: input.bytes('type'),
-    start: input.bytes('cursor'),
-    wanted: PAGE_KEYS,
-  });
-  const keys = await allOf(names.map((name) => summarize(node!, name)));
-  return { keys: keys.filter((key) => key.type !== 'none'), next };
+  const filter = { db: input.number('db'), type: input.bytes('type'), wanted: PAGE_KEYS };
+  const { items, next } = await scanReadings(
+    input.bytes('pattern'),
+    input.bytes('cursor'),
+    async (pattern, start) => {
+      const { node, names, next } = await scanPage(session, { ...filter, pattern, start });
+      return { items: await allOf(names.map((name) => summarize(node!, name))), next };
+    },
+  );
+  return { keys: items.filter((key) => key.type !== 'none'), next };
 };
 
 async function summarize(node: Connection, name: string): Promise<KeySummary> {

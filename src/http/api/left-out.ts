@@ -40,11 +40,17 @@ async function explain(
   failures: readonly LastFailure[],
 ): Promise<LeftOutKey> {
   const verdicts = await Promise.all(failures.map(({ field }) => checkField(node, key, isJson, field)));
-  const invalid = failures[verdicts.indexOf('invalid')];
+  const found = verdicts.find((verdict) => typeof verdict === 'object');
+  const invalid = found && failures[verdicts.indexOf(found)];
   const unknown = failures.filter((_, i) => verdicts[i] === 'unknown');
   const suspects = invalid ? [invalid] : unknown.length > 0 ? unknown : failures;
   const reason = suspects.length === 1 && suspects[0]!.key === key ? suspects[0]!.reason : null;
-  return { key: excerpt(key), fields: suspects.map(({ field }) => String(field.attribute)), reason };
+  return {
+    key: excerpt(key),
+    fields: suspects.map(({ field }) => String(field.attribute)),
+    value: found ? excerpt(found.invalid) : null,
+    reason: reason ?? (invalid ? `Invalid value for a ${invalid.field.type} field` : null),
+  };
 }
 
 export const findLeftOut: Endpoint<'left-out'> = async (session, input) => {

@@ -12,9 +12,11 @@ import { rebalancePlan } from '../../client/moves/plan-moves.js';
 import { ranges, SlotSet } from '../../cluster/view/slot-set.js';
 import { HttpError, toHttpError } from '../errors.js';
 import { allOf, type Session } from '../session.js';
-import type { NodeId, SlotMove } from './contract.js';
-import type { Endpoint } from './input.js';
+import type { MoveFindings, NodeId, SlotMove } from './contract.js';
+import type { Endpoint, Input } from './input.js';
 import { askWrite } from './writes.js';
+
+type MemberMove = Move & { readonly from: Member; readonly to: Member };
 
 /** @throws HttpError unless the primaries agree on one owner for every slot. */
 async function loadPrimaries(session: Session): Promise<Member[]> {
@@ -82,27 +84,33 @@ async function checkMove(session: Session, from: Member, to: Member, slots: Slot
   );
 }
 
-async function checkRoom(primaries: readonly Member[], moves: readonly Move[]): Promise<void> {
-  const room = await MoveRoom.check(moves, (id) => findPrimary(primaries, id));
-  if (room.obstacles.length > 0) throw new HttpError(409, `${room.obstacles.join(' ')} Nothing was moved.`);
-  if (room.needsSteps)
-    throw new HttpError(
-      409,
-      `${room.warnings.join(' ')} Move fewer slots at a time, or use "kvasir cluster reshard", which does.`,
-    );
+async function findingsOf(primaries: readonly Member[], moves: readonly Move[]): Promise<MoveFindings> {
+  const { warnings, obstacles, needsSteps } = await MoveRoom.check(moves, (id) => findPrimary(primaries, id));
+  if (obstacles.length > 0 || !needsSteps) return { warnings, obstacles };
+  const advice = 'Move fewer slots at a time, or use "kvasir cluster reshard", which does.';
+  return { warnings: [], obstacles: [...warnings, advice] };
 }
+
+function readMoves(input: Input<{ moves: readonly SlotMove[] }>, primaries: readonly Member[]): MemberMove[] {
+  const taken = new SlotSet();
+  return input.objects('moves').map((move) => ({
+    from: findPrimary(primaries, move.bytes('from')),
+    to: findPrimary(primaries, move.bytes('to')),
+    slots: move.slots('slots', taken),
+  }));
+}
+
+export const checkMoves: Endpoint<'check-moves'> = async (session, input) => {
+  const primaries = await loadPrimaries(session);
+  return findingsOf(primaries, readMoves(input, primaries));
+};
 
 export const migrate: Endpoint<'migrate'> = async (session, input) => {
   const primaries = await loadPrimaries(session);
-  const moves: Move[] = [];
-  const taken = new SlotSet();
+  const moves = readMoves(input, primaries);
   const argsBySource = new Map<Member, Argument[]>();
-  for (const move of input.objects('moves')) {
-    const from = findPrimary(primaries, move.bytes('from'));
-    const to = findPrimary(primaries, move.bytes('to'));
-    const slots = move.slots('slots', taken);
+  for (const { from, to, slots } of moves) {
     await checkMove(session, from, to, slots);
-    moves.push({ from, to, slots });
     argsBySource.set(from, [
       ...(argsBySource.get(from) ?? []),
       'SLOTSRANGE',
@@ -111,7 +119,8 @@ export const migrate: Endpoint<'migrate'> = async (session, input) => {
       to.id,
     ]);
   }
-  await checkRoom(primaries, moves);
+  const { obstacles } = await findingsOf(primaries, moves);
+  if (obstacles.length > 0) throw new HttpError(409, `${obstacles.join(' ')} Nothing was moved.`);
   const started: string[] = [];
   for (const [{ name, connection }, args] of argsBySource) {
     try {

@@ -18,11 +18,15 @@ const RANDOM_STEP_KEYS = 10;
 const REQUEST_KEYS = 250;
 const MAX_HOT_KEYS = 100;
 
+/** HOTKEYS also lists the keys that have been deleted. */
 async function readHotKeys(node: Connection, db: number): Promise<HotKey[]> {
-  return listOf(await node.request(['HOTKEYS', 'GET']))
+  const entries = listOf(await node.request(['HOTKEYS', 'GET']))
     .map(recordOf)
     .filter((entry) => entry.db === db)
-    .slice(0, MAX_HOT_KEYS)
+    .slice(0, MAX_HOT_KEYS);
+  const sizes = await Promise.all(entries.map(({ key }) => node.request(['MEMORY', 'USAGE', String(key)])));
+  return entries
+    .filter((_, i) => sizes[i] !== null)
     .map(({ key, qps }) => ({ name: excerpt(key), perSecond: Number(qps) }));
 }
 

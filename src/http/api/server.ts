@@ -17,7 +17,7 @@ const SAMPLING_COMMAND =
   /^(select|dbsize|scan|randomkey|memory\|usage|object\|(freq|idletime)|hotkeys\|get)$/;
 
 /** Whether the command log leaves out this command, such as `memory|usage`, for a client named CLIENT_NAME. */
-export function isPolling(fullName: string): boolean {
+function isPolling(fullName: string): boolean {
   return MONITORING_COMMAND.test(fullName) || SAMPLING_COMMAND.test(fullName);
 }
 
@@ -98,6 +98,7 @@ function withoutPolling(entries: readonly LogEntry[]): LogEntry[] {
     const [name = '', subcommand] = args.slice(0, 2).map((arg) => arg.toLowerCase());
     // RESET clears the client's name before the command is logged, so recognize the console by its address.
     if (name === 'reset') return !own.has(client);
+    if (name === 'hello') return !clientName.startsWith(CLIENT_NAME);
     return clientName !== CLIENT_NAME || ![name, `${name}|${subcommand}`].some(isPolling);
   });
 }

@@ -7,6 +7,7 @@ import { type Bytes, MAX_WHOLE_BYTES, type StreamGroups, type ValuePage } from '
 import type { Endpoint } from './input.js';
 import { jsonLength, jsonRows, jsonText } from './json-values.js';
 import { excerpt, MAX_SCAN_CALLS, openKey, positionRow } from './keys.js';
+import { type Scanned, scanReadings } from './patterns.js';
 import { readSeries } from './series-values.js';
 import { readEstimates } from './sketch-values.js';
 
@@ -64,11 +65,13 @@ async function readList({ node, key, cursor, count, length }: PageRequest): Prom
   return { rows, next: nextOffset(start + count, length) };
 }
 
+type ScanCommand = 'HSCAN' | 'SSCAN' | 'ZSCAN';
+
 /** Scans until it has about `count` matches. A request ends after MAX_SCAN_CALLS even without one. */
-async function scanElements(
-  command: 'HSCAN' | 'SSCAN' | 'ZSCAN',
+async function scanMatches(
+  command: ScanCommand,
   { node, key, cursor, pattern, count }: PageRequest,
-): Promise<{ items: Value[]; next: string | null }> {
+): Promise<Scanned<Value>> {
   const wanted = command === 'SSCAN' ? count : 2 * count;
   const filter = pattern === '' ? [] : ['MATCH', pattern];
   const maxCalls = pattern === '' ? 1 : MAX_SCAN_CALLS;
@@ -82,6 +85,11 @@ async function scanElements(
   }
   return { items, next };
 }
+
+const scanElements = (command: ScanCommand, request: PageRequest): Promise<Scanned<Value>> =>
+  scanReadings(request.pattern, request.cursor, (pattern, cursor) =>
+    scanMatches(command, { ...request, pattern, cursor }),
+  );
 
 async function readSortedSet(request: PageRequest): Promise<Rows> {
   const { node, key, cursor, pattern, count, length } = request;

@@ -45,6 +45,15 @@ describe.skipIf(!hasBrowser)('console', () => {
     expect(await page.getByRole('region', { name: 'Replication' }).locator('.badge').count()).toBe(0);
     expect(await choices(page)).toContain(`${viewed.address} (replica, down)`);
 
+    await see(`Data from ${viewed.address} (replica, down)`);
+    for (const screen of ['Databases', 'Keys', 'Search', 'Memory']) {
+      await go(screen);
+      await page.getByRole('heading', { name: screen, exact: true }).waitFor();
+      await see(`Not healthy: ${viewed.address} (replica, down).`);
+      await see(`Data from ${primary.address} (primary)`);
+    }
+    await go('Overview');
+
     await page.getByLabel('Node', { exact: true }).selectOption('');
     await third.kill();
     await expect.poll(states).toEqual(['not serving', 'down', 'down']);
@@ -53,6 +62,8 @@ describe.skipIf(!hasBrowser)('console', () => {
     await expect.poll(() => page.locator('main').textContent()).not.toMatch(/Primary :0|This replica/);
     await go('Keys');
     await see('The group is down');
+    await see(`Data from ${primary.address} (primary, not serving)`);
+    await see(`${third.address} (replica, down)`);
 
     await go('Overview');
     await primary.kill();
@@ -92,6 +103,8 @@ describe.skipIf(!hasBrowser)('console', () => {
     await see('Not healthy');
     await see('The cluster is down');
     await go('Clients');
+    await see(`Data from ${names[0]} (primary)`);
+    await see('Not healthy');
     expect((await choices(page)).sort()).toEqual(
       names.map((name, i) => `${name} (${i === 0 ? 'primary' : 'primary, down'})`).sort(),
     );

@@ -286,6 +286,137 @@ describe.skipIf(!hasBrowser)('console', () => {
     await see('No matching elements');
   });
 
+  test('a filter covers the whole of a large hash after Refresh, and says when more may match', async () => {
+    const { page, click, see, column } = await start('Overview');
+    await server.call('HSET', 'h', ...Array.from({ length: 50_000 }, (_, i) => [`name:${i}`, 1]).flat());
+    await page.getByRole('link', { name: 'Keys' }).click();
+    await click('hash h');
+    const filter = async (pattern: string) => {
+      await page.getByLabel('Filter by name').fill(pattern);
+      await click('Filter');
+    };
+    await filter('new:*');
+    await see('No matching elements');
+    // Some of them are in each part of the scan.
+    const added = Array.from({ length: 12 }, (_, i) => `new:${i + 10}`);
+    await server.call('HSET', 'h', ...added.flatMap((name) => [name, 1]));
+    await click('Refresh');
+    await expect.poll(async () => (await column('Value', 1)()).sort()).toEqual(added);
+    expect(await page.getByText('More elements may match').count()).toBe(0);
+    await filter('name:1*');
+    await see('More elements may match');
+  });
+
+  test('names with brackets are found as they are typed, and spaces at their ends are shown', async () => {
+    const { page, click, column } = await start('Overview', 'MSET cart[1] a cart1 b cart[2] c');
+    const fields = ['item[0]', 'item[0] ', ...Array.from({ length: 20 }, (_, i) => `other${i}`)];
+    await server.call('HSET', 'cart[1] ', ...fields.flatMap((field) => [field, 1]));
+    await page.getByRole('link', { name: 'Keys' }).click();
+    const found = () => page.locator('.key-list bdi').allTextContents();
+    for (const [pattern, names] of [
+      ['cart[1]', ['cart[1]', 'cart1']],
+      ['cart[1]*', ['cart[1]', 'cart[1]\\x20', 'cart1']],
+      ['cart[1]\\x20', ['cart[1]\\x20']],
+    ] as const) {
+      await page.getByLabel('Pattern').fill(pattern);
+      await click('Search');
+      await expect.poll(found).toEqual(names);
+    }
+    await click(/^hash/);
+    await page.getByLabel('Filter by name').fill('item[0]*');
+    await click('Filter');
+    await expect.poll(column('Value', 1)).toEqual(['item[0]', 'item[0]\\x20']);
+  });
+
+  test('Escape asks before it discards typed text, also in a dialog above another', async () => {
+    const { page, click, see } = await start('Memory', 'SET note old');
+    await page.getByRole('button', { name: 'note' }).first().click();
+    const editor = page.getByRole('dialog', { name: 'Edit value' });
+    const text = page.getByLabel('New value');
+    await click('Edit value');
+    await text.waitFor();
+    await page.keyboard.press('Escape');
+    await editor.waitFor({ state: 'detached' });
+
+    await click('Edit value');
+    await text.fill('new');
+    for (let i = 0; i < 3; i++) await page.keyboard.press('Escape');
+    await click('Keep editing');
+    expect(await text.inputValue()).toBe('new');
+    await page.keyboard.press('Escape');
+    await click('Discard');
+    await editor.waitFor({ state: 'detached' });
+    await see('old', 'Value');
+  });
+
+  test('Memory measures a database of moderate size whole, and follows a deletion and a new name', async () => {
+    const { page, click, see, column } = await start('Overview', 'CONFIG SET hotkeys-top-k 16');
+    onTestFinished(async () => void (await run('CONFIG SET hotkeys-top-k 0')));
+    await server.call('MSET', ...Array.from({ length: 12_000 }, (_, i) => [`k:${i}`, 'x']).flat());
+    await server.call('MSET', 'huge', 'x'.repeat(9000), 'large', 'x'.repeat(5000));
+    await page.getByRole('link', { name: 'Memory' }).click();
+    await see('Every key was measured');
+    const largest = async () => (await column('Largest keys', 1)())[0];
+    const open = (name: string) =>
+      page.getByRole('region', { name: 'Largest keys' }).getByRole('button', { name }).click();
+    await open('huge');
+    await click('Delete');
+    await click('Delete key');
+    await expect.poll(largest).toBe('large');
+    await click('Close');
+    await see('12,001', 'Estimate');
+    await open('large');
+    await click('Rename');
+    await page.getByLabel('New name').fill('renamed');
+    await click('Rename key');
+    await expect.poll(largest).toBe('renamed');
+  });
+
+  test('Search begins with its query, gives every invalid value, and links its keys', async () => {
+    const { page, click, see, column } = await start(
+      'Search',
+      'FT.CREATE items PREFIX 1 i: SCHEMA price NUMERIC',
+      'HSET i:1 price cheap',
+      'HSET i:2 price dear',
+      'HSET i:3 price 5',
+    );
+    await expect.poll(async () => (await column('Left out of items', 3)()).sort()).toEqual(['cheap', 'dear']);
+    const [query, list] = [page.getByLabel('Query'), page.getByRole('region', { name: 'Left out of' })];
+    expect((await query.boundingBox())!.y).toBeLessThan((await list.boundingBox())!.y);
+    await query.fill('@price:[1 9]');
+    await click('Search');
+    for (const [name, value] of [
+      ['i:3', /^5$/],
+      ['i:1', 'cheap'],
+    ] as const) {
+      await page.getByRole('link', { name }).click();
+      await see(value, 'Value');
+      await page.goBack();
+    }
+  });
+
+  test('the Overview shows no replication traffic without a replica', async () => {
+    const { page } = await start('Overview', 'CONFIG SET appendonly no');
+    const legend = (name: string) =>
+      page.getByRole('region', { name }).locator('.legend b').first().textContent();
+    // A replica that has gone leaves a backlog, whose offset grows.
+    const replica = await RespClient.connect({ port });
+    await replica.send('PSYNC', '?', -1);
+    replica.close();
+    await expect.poll(() => run('INFO replication')).toContain('connected_slaves:0');
+    const offset = async () => /master_repl_offset:(\d+)/.exec(`${await run('INFO replication')}`)![1];
+    const before = await offset();
+    for (let samples = 0; samples < 3; samples++) {
+      await run('INCR written');
+      await page.waitForResponse('**/api/stats');
+    }
+    expect(await offset()).not.toBe(before);
+    expect([await legend('Requests'), await legend('Replication')]).toEqual([
+      expect.stringMatching(/^\d/),
+      '–',
+    ]);
+  });
+
   test('Back and a reload keep the pattern and the type', async () => {
     const { page, click, go, see } = await start('Keys', 'SADD é:1 a', 'SET é:2 a', 'SADD job a');
     const search = () => Promise.all(['Pattern', 'Type'].map((label) => page.getByLabel(label).inputValue()));
