@@ -15,6 +15,8 @@ const REFUSAL_LASTS = 5000;
 export interface BusAccessRules {
   /** In order of preference. */
   readonly offered: readonly string[];
+  /** See LinkRules. */
+  isWithheld(key: string): boolean;
   /** Protected mode refuses links from this address that have no password. */
   shutsOut(ip: string): boolean;
   warn(text: string): void;
@@ -34,23 +36,25 @@ export class BusAccess {
   ) {}
 
   /**
-   * Returns the function that takes the socket's input. `destination` is null for an inbound socket. Without `mayFallBack`,
-   * an outbound one always has a handshake, and its refusal does not count.
+   * Returns the function that takes the socket's input. `destination` is null for an inbound socket. The link of a question
+   * always has a handshake, also with a withheld key, and its refusal does not count.
    */
   add(
     socket: BusSocket,
     destination: string | null,
     ends: Omit<ChannelEnds, 'write'>,
-    mayFallBack: boolean,
+    isQuestion: boolean,
   ): (chunk: Buffer) => void {
     const isInbound = destination === null;
     const peer = destination ?? (socket.remoteAddress || 'an unknown address');
-    const { offered } = this.rules;
+    const offered = this.rules.offered.filter(
+      (key) => isInbound || isQuestion || !this.rules.isWithheld(key),
+    );
     const isShutOut = isInbound && offered.includes(NO_PASSWORD) && this.rules.shutsOut(peer);
     const keys = isShutOut ? offered.filter((key) => key !== NO_PASSWORD) : offered;
     const allowsNone = keys.includes(NO_PASSWORD);
     const isPlain =
-      !isInbound && mayFallBack && allowsNone && (keys.length === 1 || this.#withoutPassword.has(peer));
+      !isInbound && !isQuestion && allowsNone && (keys.length === 1 || this.#withoutPassword.has(peer));
     const write = (bytes: Buffer) => socket.write(bytes);
     const channel = isPlain ? null : new PasswordChannel(isInbound, keys, { ...ends, write });
     let hasConnected = false;
@@ -61,7 +65,7 @@ export class BusAccess {
     const closed = (): void => {
       this.#channels.delete(socket);
       const wasRefused = channel === null ? socket.bytesRead === 0 : !channel.isEstablished;
-      if (isInbound || !mayFallBack || !hasConnected || !wasRefused) return;
+      if (isInbound || isQuestion || !hasConnected || !wasRefused) return;
       if (this.#withoutPassword.size >= MAX_DESTINATIONS) this.#withoutPassword.clear();
       if (allowsNone && channel !== null) this.#withoutPassword.add(peer);
       else this.#withoutPassword.delete(peer);

@@ -12,7 +12,7 @@ import { BusListeners } from './bus-listeners.js';
 import { BusSocket, type Route, SocketEvent, type SocketHost } from './bus-socket.js';
 import { attemptConnection } from './connection-attempt.js';
 import { Handshakes } from './handshakes.js';
-import { type BusMember, KeySurvey, Question, type SurveyRules } from './key-survey.js';
+import { KeySurvey, Question, type SurveyRules, type SurveySockets } from './key-survey.js';
 import { KeyedLinks, type LinkRules } from './keyed-links.js';
 import type { BusLink, BusLinks } from './link.js';
 import { MessageArena } from './message-arena.js';
@@ -30,9 +30,15 @@ const INPUT_BYTES = 256 * 1024;
 /** Every read of this thread's servers goes here. */
 let input: Buffer | undefined;
 
+export interface SocketRules extends BusAccessRules, LinkRules, SurveyRules {
+  /** An outbound link has this local address. */
+  connectedFrom(localIp: string): void;
+}
+
 export class BusSockets {
   /** flush() resets it. */
   readonly arena = new MessageArena();
+  readonly survey: KeySurvey;
   readonly #host: SocketHost;
   readonly #links: BusLinks;
   readonly #boundary: ErrorBoundary;
@@ -49,20 +55,35 @@ export class BusSockets {
   /** Messages queued for links that have no socket yet. */
   readonly #queuedBeforeConnect = new Map<BusLink, Buffer[]>();
   readonly #access: BusAccess;
-  readonly #survey: KeySurvey;
+  readonly #rules: SocketRules;
+  /** The control plane's connections, until release(). The members would refuse them without a withheld key. */
+  #held: Map<BusLink, () => void> | null;
+  /** See KeyedSockets.withheld. */
+  readonly #withheld = new Set<BusSocket>();
 
   /** `settleSoon` schedules the end of the turn, and is called after an event was reported to the bus. */
   constructor(
     links: BusLinks,
     settleSoon: () => void,
     { boundary, config, native }: { boundary: ErrorBoundary; config: Config; native: NativeServer },
-    rules: BusAccessRules & LinkRules & SurveyRules,
+    rules: SocketRules,
   ) {
+    this.#rules = rules;
+    this.#held = rules.offered.some((key) => rules.isWithheld(key)) ? new Map() : null;
     this.#access = new BusAccess(rules, boundary);
     this.#boundary = boundary;
-    this.#survey = new KeySurvey(rules, this);
-    this.#links = new KeyedLinks(links, this.#survey, rules, {
+    const surveySockets: SurveySockets = {
+      connect: (link, host, port) => this.connect(link, host, port),
+      close: (link) => this.close(link),
+      send: (link, bytes) => {
+        this.send(link, bytes);
+        settleSoon();
+      },
+    };
+    this.survey = new KeySurvey(rules, surveySockets, boundary);
+    this.#links = new KeyedLinks(links, this.survey, rules, {
       keyOf: (link) => this.#access.keyOf(link.handle as BusSocket),
+      withheld: (link) => this.#withheld.add(link.handle as BusSocket),
       refused: ({ peerIp }) =>
         this.#access.refused(
           peerIp,
@@ -114,8 +135,20 @@ export class BusSockets {
   }
 
   connect(link: BusLink, host: string, port: number): void {
-    const guard = (step: () => void) => this.#guard(link, step);
     this.#queuedBeforeConnect.set(link, []);
+    if (this.#held === null || link instanceof Question) this.#connect(link, host, port);
+    else this.#held.set(link, () => this.#connect(link, host, port));
+  }
+
+  /** Makes the connections that were postponed. */
+  release(): void {
+    const held = this.#held?.values() ?? [];
+    this.#held = null;
+    for (const connect of held) connect();
+  }
+
+  #connect(link: BusLink, host: string, port: number): void {
+    const guard = (step: () => void) => this.#guard(link, step);
     guard(() =>
       this.#routes.find(host, port, guard, (route) => {
         if (typeof route === 'string') this.#fail(link, route);
@@ -161,6 +194,7 @@ export class BusSockets {
     this.#serve(link, socket, destination);
     socket.on(socket.usesTls ? 'secureConnect' : 'connect', () => {
       link.localIp = socket.localAddress;
+      this.#rules.connectedFrom(link.localIp);
       if (!this.#access.isProving(socket)) this.#linkUp(link);
     });
     socket.connect(route);
@@ -200,7 +234,7 @@ export class BusSockets {
         },
       },
       // Every node that can answer a question accepts the handshake.
-      !(link instanceof Question),
+      link instanceof Question,
     );
     socket.onData = (chunk) => {
       try {
@@ -217,6 +251,7 @@ export class BusSockets {
     socket.on('close', () =>
       this.#guard(link, () => {
         this.#sockets.delete(socket);
+        this.#withheld.delete(socket);
         if (socket.connectError !== null) links.linkFailed(link, socket.connectError);
         links.linkDown(link);
         this.#published.closed(link);
@@ -267,16 +302,11 @@ export class BusSockets {
     else if (!socket.destroyed) this.#access.write(socket, bytes);
   };
 
-  /** Closes the links whose key is no longer offered. */
+  /** Closes the links whose key is no longer offered, or was withheld. */
   keysChanged(): void {
-    this.#survey.reset();
+    this.survey.reset();
     this.#access.enforce();
-  }
-
-  /** See KeySurvey. */
-  askForKeys(members: readonly BusMember[]): void {
-    this.#survey.ask(members);
-    if (!this.isFlushed) this.#settleSoon();
+    for (const socket of this.#withheld) socket.destroy();
   }
 
   /** See BusAccess. */
@@ -287,6 +317,7 @@ export class BusSockets {
   close(link: BusLink): void {
     (link.handle as BusSocket | null)?.destroy();
     this.#queuedBeforeConnect.delete(link);
+    this.#held?.delete(link);
     this.#published.closed(link);
   }
 
@@ -314,5 +345,6 @@ export class BusSockets {
     for (const socket of this.#host.open.values()) socket.destroy();
     this.#outgoing.clear();
     this.#queuedBeforeConnect.clear();
+    this.#held = null;
   }
 }

@@ -6,6 +6,8 @@ import type { BusLink, BusLinks } from './link.js';
 export interface LinkRules {
   /** Whether the key admits members only. */
   isStored(key: string): boolean;
+  /** Whether the key is good only for the survey, until the check for a clone has ended. */
+  isWithheld(key: string): boolean;
   isMember(id: string): boolean;
   /** Null for a message that names no sender. The control plane takes those only from a link that it has identified. */
   senderOf(bytes: Buffer): string | null;
@@ -14,6 +16,8 @@ export interface LinkRules {
 export interface KeyedSockets {
   keyOf(link: BusLink): string;
   refused(link: BusLink): void;
+  /** The link has lost a message, and must be closed once its key is no longer withheld. */
+  withheld(link: BusLink): void;
 }
 
 export class KeyedLinks implements BusLinks {
@@ -56,6 +60,10 @@ export class KeyedLinks implements BusLinks {
 
   received(link: BusLink, bytes: Buffer): void {
     if (link.closed || this.survey.received(link, bytes)) return;
+    if (this.rules.isWithheld(this.sockets.keyOf(link))) {
+      this.sockets.withheld(link);
+      return;
+    }
     // The link stays open: the sender may be a new member of which we have yet to hear, and a durable node would take a
     // close for the answer of a node that runs gossip.
     if (this.#admits(link, bytes)) this.plane.received(link, bytes);

@@ -16,7 +16,13 @@ export function clusterBusOwner(
     members: () =>
       view()
         .table.nodes.filter((node) => !node.is(Flag.myself | Flag.handshake))
-        .map(({ id, ip, tcpPort, tlsPort, busPort }) => ({ id, ip, port: tcpPort || tlsPort, busPort })),
+        .map(({ id, ip, tcpPort, tlsPort, busPort, announced }) => ({
+          id,
+          ip,
+          hostname: announced.hostname,
+          port: tcpPort || tlsPort,
+          busPort,
+        })),
     senderOf,
     path,
     // Until nodes.conf has `busPassword`, a start accepts members without a password again.

@@ -280,6 +280,7 @@ export class Cluster implements ShardNode {
     await this.#sockets.listenOnAll(port, 'cluster');
     if (this.host.isClosed) return this.#sockets.end();
     this.#boundPort = port;
+    this.#keys.listening();
     // Ephemeral ports are known only now.
     this.#plane.configured(this.#settings());
     this.host.settle();

@@ -13,13 +13,15 @@ export function groupBusOwner(plane: GroupPlane, path: () => string | null): Bus
     members: () =>
       [...(nodes()?.values() ?? [])]
         .filter(({ id }) => id !== plane.id)
-        .map(({ id, description: { ip, tcpPort, tlsPort, busPort } }) => ({
+        .map(({ id, description: { ip, tcpPort, tlsPort, busPort, announced } }) => ({
           id,
           ip,
+          hostname: announced.hostname,
           port: tcpPort || tlsPort,
           busPort,
         })),
     senderOf: (bytes) => decodeStanding(bytes)?.node.id ?? senderOf(bytes),
+    listedHost: () => plane.discovery.myself?.host ?? null,
     path,
     forget: 'GROUP FORGET',
     hint: '',

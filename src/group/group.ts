@@ -169,6 +169,7 @@ export class Group implements ShardNode {
     await this.#ports.listen();
     if (this.host.isClosed) return this.close();
     this.#busPort = busPort;
+    this.#keys.listening();
     this.#settings = groupSettings(config, busPort);
     // A voter takes part while its data load.
     this.host.start();
@@ -381,6 +382,7 @@ export class Group implements ShardNode {
       saveConf: () => this.#save(),
       flush: () => {
         this.login.warnOfStalePassword();
+        this.#keys.followListedHost();
         this.#sockets.flush();
       },
       pauseWrites: (paused) => this.#pauseWrites(paused),

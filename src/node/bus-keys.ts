@@ -4,7 +4,8 @@
  * A node offers its current keys, those of `primaryauth` and `requirepass`, and its stored ones, which were current before.
  * It drops the stored ones once every member has reported one of our current keys as a current key of its own. Of two nodes,
  * the one that changed its keys last drops only on a report that is still true, so they always keep a key in common.
- * A stored key admits members only. A copy of a node's directory that starts with another password has no stored keys.
+ * A stored key admits members only. A node that starts with none of its current keys in its file may be a clone, and
+ * withholds the stored ones until it has passed the check of clone-check.ts.
  * `cluster-bus-password` replaces all of this.
  */
 
@@ -15,13 +16,14 @@ import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { InfoField } from '../base/info-field.js';
 import type { Log } from '../base/log.js';
-import type { BusAccessRules } from '../bus/bus-access.js';
 import { keyOf, MAX_KEYS, NO_PASSWORD } from '../bus/bus-password.js';
-import type { BusSockets } from '../bus/bus-sockets.js';
-import type { BusMember, SurveyRules } from '../bus/key-survey.js';
+import type { BusSockets, SocketRules } from '../bus/bus-sockets.js';
+import type { BusMember } from '../bus/key-survey.js';
 import type { LinkRules } from '../bus/keyed-links.js';
 import type { Config } from '../config/config.js';
-import { KeyFile } from './key-file.js';
+import { CloneCheck } from './clone-check.js';
+import { KeyFile, type StoredKeys } from './key-file.js';
+import { isPlaceParameter, NOWHERE, OwnPlace } from './place.js';
 
 /** In ms. */
 const REVIEW_PERIOD = 200;
@@ -63,6 +65,8 @@ export interface BusOwner extends Pick<LinkRules, 'isMember' | 'senderOf'> {
   myId(): string;
   /** Without this node. */
   members(): BusMember[];
+  /** The host in `failover-peers` at which this node has answered; null if there is none yet. */
+  listedHost?(): string | null;
   /** The path of nodes.conf or group.conf; null on a server that keeps no files. */
   path(): string | null;
   /** Follows the warning about a refused link. */
@@ -112,7 +116,7 @@ function currentKeys({ config, mayReplicate, passwordsOf }: BusKeyDependencies):
   return [...new Set(keys), ...(isOpen ? [NO_PASSWORD] : [])];
 }
 
-export class BusKeys implements BusAccessRules, LinkRules, SurveyRules {
+export class BusKeys implements SocketRules {
   /** The current keys come first. */
   offered: readonly string[] = [];
   #current: readonly string[] = [];
@@ -123,6 +127,12 @@ export class BusKeys implements BusAccessRules, LinkRules, SurveyRules {
   /** The members that have reported one of the current keys since those last changed. */
   readonly #reported = new Set<string>();
   readonly #file: KeyFile;
+  readonly #place: OwnPlace;
+  /** The file's contents, while its keys are withheld. The file then stays as it is, so that a restart is checked too. */
+  #withheld: StoredKeys | null = null;
+  #cloneCheck: CloneCheck | null = null;
+  /** Why the withheld keys were dropped, until that is logged. */
+  #objection: string | null = null;
   /** The file had the key of a password at the start, so the members may have it too. */
   readonly #hadPassword: boolean;
   #sockets: BusSockets | null = null;
@@ -138,17 +148,15 @@ export class BusKeys implements BusAccessRules, LinkRules, SurveyRules {
     this.#file = new KeyFile(owner.path, (text) => deps.log.warning(text));
     const found = this.#file.read();
     const current = currentKeys(deps);
-    if (found?.isCopy && !current.some((key) => found.keys.includes(key)))
-      deps.log.warning(
-        'Dropping the stored keys of the bus, because this directory is a copy and has another password. ' +
-          'If the node has only moved, give it the password of the other nodes.',
-      );
-    else
-      this.offered = [
-        ...new Set([...(found?.keys ?? []), ...(usedNoPassword(found !== null) ? [NO_PASSWORD] : [])]),
-      ];
+    this.#place = new OwnPlace(deps.config, found?.place ?? NOWHERE);
+    this.offered = [
+      ...new Set([...(found?.keys ?? []), ...(usedNoPassword(found !== null) ? [NO_PASSWORD] : [])]),
+    ];
+    if (found !== null && found.keys.length > 0 && current.length > 0) this.#withheld = found;
     this.#hadPassword = this.hasPassword;
     this.#adopt(current);
+    const objection = this.#withheld && this.#place.differenceFrom(this.#withheld.place);
+    if (objection) this.#dropAsClone(objection);
   }
 
   /** Why a node with these other members would run cut off, or null. */
@@ -172,25 +180,56 @@ export class BusKeys implements BusAccessRules, LinkRules, SurveyRules {
     if (this.#sockets !== null) return;
     this.#sockets = sockets;
     const follow = () => this.#followPasswords();
-    this.deps.config.onChange(follow);
+    this.deps.config.onChange((names) => {
+      follow();
+      if (this.#sockets !== null && names.some(isPlaceParameter)) this.save();
+    });
     this.deps.onDefaultUser.add(follow);
     this.#adopt(currentKeys(this.deps));
     this.#changed();
   }
 
+  /** Call it once the bus listens. */
+  listening(): void {
+    if (this.#withheld === null || this.#sockets === null || this.#cloneCheck !== null) return;
+    this.#cloneCheck = new CloneCheck({
+      ...this.deps,
+      sockets: this.#sockets,
+      owner: this.owner,
+      stored: this.#withheld.place,
+      place: this.#place,
+      passed: () => {
+        this.#withheld = null;
+        this.#changed();
+      },
+      failed: (objection) => {
+        this.#dropAsClone(objection);
+        this.#changed();
+      },
+    });
+  }
+
   close(): void {
+    this.#cloneCheck?.stop();
     clearInterval(this.#timer);
     this.#sockets = null;
   }
 
   /** Call it when the path has changed. */
   save(): void {
-    this.#file.write(this.#isReplaced ? [] : this.offered);
+    this.#file.write(
+      this.#withheld ?? { keys: this.#isReplaced ? [] : this.offered, place: this.#place.now },
+    );
   }
 
   /** The node leaves for good. */
   remove(): void {
-    this.#file.write([]);
+    this.#file.write({ keys: [], place: NOWHERE });
+  }
+
+  /** Call it when `BusOwner.listedHost` may have changed. */
+  followListedHost(): void {
+    if (this.#sockets !== null && this.#place.setListedHost(this.owner.listedHost?.() ?? null)) this.save();
   }
 
   // ------------------------------------------------------------------ changes
@@ -218,10 +257,26 @@ export class BusKeys implements BusAccessRules, LinkRules, SurveyRules {
     this.#stored = stored;
     this.offered = [...current, ...stored];
     this.#reported.clear();
+    if (stored.length === 0 || current.some((key) => this.#withheld?.keys.includes(key))) {
+      this.#withheld = null;
+      this.#cloneCheck?.stop();
+      this.#sockets?.release();
+    }
+  }
+
+  #dropAsClone(objection: string): void {
+    this.#objection = objection;
+    this.#setKeys(this.#current, []);
   }
 
   #changed(): void {
     const { boundary, log } = this.deps;
+    if (this.#objection !== null && this.owner.members().length > 0)
+      log.warning(
+        `Dropping the stored keys of the bus, because this node has another password and may be a clone: ${this.#objection}. ` +
+          'If it is no clone, give it the password of the other nodes.',
+      );
+    this.#objection = null;
     this.save();
     this.#sockets!.keysChanged();
     clearInterval(this.#timer);
@@ -242,7 +297,7 @@ export class BusKeys implements BusAccessRules, LinkRules, SurveyRules {
   #review(): void {
     const awaited = this.#awaited;
     if (awaited.length > 0) {
-      this.#sockets!.askForKeys(awaited);
+      this.#sockets!.survey.ask(awaited);
       this.#warnOf(awaited);
       return;
     }
@@ -283,6 +338,18 @@ export class BusKeys implements BusAccessRules, LinkRules, SurveyRules {
 
   isStored(key: string): boolean {
     return this.#stored.includes(key);
+  }
+
+  isWithheld(key: string): boolean {
+    return this.#withheld !== null && this.isStored(key);
+  }
+
+  connectedFrom(localIp: string): void {
+    if (this.#sockets !== null && this.#place.addLocalAddress(localIp)) this.save();
+  }
+
+  members(): BusMember[] {
+    return this.owner.members();
   }
 
   isMember(id: string): boolean {

@@ -35,7 +35,8 @@ export function busPortOf(config: Config, port: number): number {
   return config.int('cluster-port') || clients + BUS_PORT_OFFSET;
 }
 
-function boundIp(config: Config): string {
+/** The only address that the server listens on; '' if there are several. */
+export function boundIp(config: Config): string {
   const hosts = config.value('bind').map((address) => parseBindAddress(address).host);
   const [host = ''] = hosts;
   return hosts.length === 1 && isIP(host) !== 0 && host !== '0.0.0.0' && host !== '::' ? host : '';

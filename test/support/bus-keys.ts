@@ -15,9 +15,9 @@ export function keysIn(directory: string, file = 'nodes.conf'): string[] {
 }
 
 /** Whether the node at this local port completes the handshake with the password. */
-export function opensBus(port: number, password: string): Promise<boolean> {
+export function opensBus(port: number, password: string, host = '127.0.0.1'): Promise<boolean> {
   const { promise, resolve, reject } = Promise.withResolvers<boolean>();
-  const socket = connect(port, '127.0.0.1');
+  const socket = connect(port, host);
   const channel = new PasswordChannel(false, [keyFor(password)], {
     write: (bytes) => socket.write(bytes),
     deliver: () => true,

@@ -1,4 +1,4 @@
-// Preloaded into the processes of kubernetes.ts. Resolves names from a JSON file, and `localhost` to the pod itself.
+// Preloaded into the processes of kubernetes.ts and pod-names.ts. Resolves names from a JSON file, and `localhost` to the pod itself.
 const dns = require('node:dns');
 const { readFileSync } = require('node:fs');
 const { isIP } = require('node:net');

@@ -266,7 +266,7 @@ test.each(['gossip cluster', 'group'] as const)(
       await deployment.run(copy, password);
       expect(deployment.keysOf(copy)).toEqual(kept.map(keyFor));
       expect(await opensBus(copy.busPort, 'one')).toBe(kept.length > 1);
-      expect(copy.log.includes('this directory is a copy')).toBe(kept.length === 1);
+      expect(copy.log.includes('may be a clone')).toBe(kept.length === 1);
       await copy.kill();
     }
   },
@@ -285,14 +285,27 @@ test('nodes that have only hashes keep the key of a cluster-bus-password that is
   await deployment.whole();
 });
 
-test('keys of format 1 open the bus', async () => {
+async function startWithFixture(fixture: string, password: string, ...options: string[]): Promise<GroupNode> {
   const node = await GroupNode.create();
-  for (const name of ['nodes.conf', 'nodes.conf.keys'])
-    writeFileSync(
-      join(node.directory, name),
-      readFileSync(new URL(`../../fixtures/bus-keys-format-1/${name}`, import.meta.url)),
-    );
-  await node.start(['--cluster-enabled', 'yes', '--requirepass', 'three']);
-  for (const password of PASSWORDS) expect(await opensBus(node.busPort, password), password).toBe(true);
-  expect(await opensBus(node.busPort, 'four')).toBe(false);
+  cpSync(new URL(`../../fixtures/${fixture}`, import.meta.url), node.directory, { recursive: true });
+  await node.start(['--cluster-enabled', 'yes', '--requirepass', password, ...options]);
+  return node;
+}
+
+test.each(['bus-keys-format-1', 'release-0.10.0/bus-keys', 'bus-keys-format-2'])(
+  'the keys of %s open the bus',
+  async (fixture) => {
+    const node = await startWithFixture(fixture, 'two');
+    const opened = await Promise.all(PASSWORDS.map((password) => opensBus(node.busPort, password)));
+    expect(opened).toEqual([true, true, true, false]);
+    expect(node.log).not.toContain('damaged');
+  },
+);
+
+test('a password that is not in the file keeps only keys that were stored with a name and port', async () => {
+  const old = await startWithFixture('release-0.10.0/bus-keys', 'three');
+  expect(old.log).toContain('the keys were stored without a name and port');
+  expect(keysIn(old.directory)).toEqual([keyFor('three')]);
+  const node = await startWithFixture('bus-keys-format-2', 'three', '--cluster-announce-bus-port', '35947');
+  expect(await opensBus(node.busPort, 'one')).toBe(true);
 });

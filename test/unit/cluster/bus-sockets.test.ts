@@ -49,6 +49,8 @@ function start(keys: string[] = []) {
     offered: keys.length === 0 ? [NO_PASSWORD] : keys,
     shutsOut: () => false,
     isStored: () => false,
+    isWithheld: () => false,
+    connectedFrom: vi.fn(),
     warn: vi.fn(),
   };
   const sockets = new BusSockets(
