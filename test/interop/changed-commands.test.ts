@@ -1,6 +1,7 @@
 /** Writes that versions of Valkey accept or compute differently. Every copy must equal its source, whichever version that is. */
 import { describe, expect, test } from 'vitest';
 import { expectEqualData, run, startFollowing, startServer } from '../support/moving.js';
+import { findRedisServer } from '../support/redis.js';
 import { linked, same } from '../support/replication.js';
 import type { RespClient } from '../support/resp-client.js';
 import { findValkeyServer } from '../support/valkey.js';
@@ -74,5 +75,41 @@ describe.skipIf(findValkeyServer() === undefined)('writes that have changed', ()
     await write(source.client);
     await tool.finish();
     await expectEqualData([source.client], [target.client]);
+  });
+});
+
+describe.skipIf(findRedisServer() === undefined)("Redis's writes to sorted sets", () => {
+  const writes = WRITES.filter((line) => /^Z/.test(line)).map((line) => line.split(' '));
+
+  test('go to a replica, its replica and its AOF', async () => {
+    const primary = await startServer('Redis');
+    const replica = await startServer(
+      'Kvasir',
+      '--replicaof',
+      `127.0.0.1 ${primary.port}`,
+      '--appendonly',
+      'yes',
+    );
+    await linked(replica.client);
+    const chained = await startServer('Kvasir', '--replicaof', `127.0.0.1 ${replica.port}`);
+    await linked(chained.client);
+    await expect.poll(() => replica.client.send('BGREWRITEAOF')).toMatch(/started/);
+    await expect.poll(() => replica.client.send('INFO')).toMatch(/aof_rewrite_in_progress:0/);
+    await primary.client.pipeline([...writes, ['SET', 'done', 1]]);
+    await expect.poll(() => chained.client.send('EXISTS', 'done')).toBe(1);
+    await run(replica.client, 'DEBUG LOADAOF');
+    for (const { client } of [replica, chained]) await expectEqualData([primary.client], [client]);
+  });
+
+  test('are replayed from its AOF, and followed by an import', async () => {
+    const source = await startServer('Redis', '--appendonly', 'yes', '--appendfsync', 'always');
+    const target = await startServer('Kvasir');
+    const tool = await startFollowing(source.address, target.address);
+    await source.client.pipeline(writes);
+    await tool.finish();
+    const [, directory] = (await source.client.send('CONFIG', 'GET', 'dir')) as string[];
+    await run(source.client, 'CONFIG SET appendonly no');
+    const loaded = await startServer('Kvasir', '--dir', directory!, '--appendonly', 'yes');
+    for (const { client } of [target, loaded]) await expectEqualData([source.client], [client]);
   });
 });

@@ -10,7 +10,16 @@ namespace kvasir {
 
 namespace {
 
-constexpr std::string_view kFixedNames[] = {"zINTERSTORE", "zRANGESTORE"};
+constexpr std::string_view kFixedInRedis = "zRANGESTORE";
+constexpr std::string_view kFixedNames[] = {"zINTERSTORE", kFixedInRedis};
+
+bool is_fixed_in_redis(std::optional<ModuleDialect> source, Slice name) {
+  return source == ModuleDialect::kRedis && equals_nocase(name, kFixedInRedis);
+}
+
+bool is_fixed_in_primary(const ModuleDialects& sources, Slice name) {
+  return sources.primary_has_fixes || is_fixed_in_redis(sources.of_primary, name);
+}
 
 }  // namespace
 
@@ -30,11 +39,13 @@ bool has_recent_fixes(const char* version) {
 bool replays_unfixed_source(const Call& call) {
   if (!is_replayed(call) || std::ranges::count(kFixedNames, call.arg(0).view()) > 0) return false;
   const ModuleDialects& sources = call.core.dialects;
-  if (call.execution.origin == Origin::kPrimary) return !sources.primary_has_fixes;
-  return call.execution.origin != Origin::kFile || !sources.file_has_fixes;
+  if (call.execution.origin == Origin::kPrimary) return !is_fixed_in_primary(sources, call.arg(0));
+  if (call.execution.origin != Origin::kFile) return true;
+  return !sources.file_has_fixes && !is_fixed_in_redis(sources.of_file, call.arg(0));
 }
 
-std::string marked_as_fixed(Slice name) {
+std::string marked_as_fixed(const ModuleDialects& sources, Slice name) {
+  if (!is_fixed_in_primary(sources, name)) return {};
   for (const std::string_view marked : kFixedNames) {
     if (equals_nocase(name, marked)) return std::string(marked);
   }

@@ -185,7 +185,8 @@ export class Replayer {
     const parts = writer.target.clustered && !source.clustered ? splitByKey(name, args, keys) : null;
     const fromRedis = source.info.valkey_version === undefined;
     if (name.startsWith('json.')) this.context.importMode.requireDialect(dialectOf(words[0]!, fromRedis));
-    const whole = hasRecentFixes(source.info.valkey_version ?? '') ? markedAsFixed(name, args) : args;
+    const isFixed = fromRedis ? name === 'zrangestore' : hasRecentFixes(source.info.valkey_version!);
+    const whole = isFixed ? markedAsFixed(name, args) : args;
     for (const part of parts ?? [toClientSyntax(name, words, whole)]) {
       const key = parts === null ? first : (part[1] as Buffer).toString('latin1');
       this.#send(key, withDialect(part, words[0]!, fromRedis));

@@ -59,7 +59,7 @@ const withNumericBounds = (args: Buffer[], min: number): Buffer[] =>
     (i === min || i === min + 1) && /^\(?$/.test(`${arg}`) ? Buffer.from(`${arg}0`) : arg,
   );
 
-/** Adds the mark of native/core/commands/source_rules.h, for a source that has the fixes of Valkey 9.1.3. */
+/** Adds the mark of native/core/commands/source_rules.h, for a source whose command answers as in Valkey 9.1.3. */
 export function markedAsFixed(name: string, args: Buffer[]): Buffer[] {
   return /^z(inter|range)store$/.test(name)
     ? args.with(0, Buffer.from(`z${name.slice(1).toUpperCase()}`))

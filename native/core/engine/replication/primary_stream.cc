@@ -21,8 +21,7 @@ constexpr size_t kKeptTransactionBytes = 64 * 1024;
 
 // Empty if the name stays as it is.
 std::string name_to_log(const ModuleDialects& dialects, Slice name) {
-  if (dialects.primary_has_fixes && !json::can_be_marked(name)) return marked_as_fixed(name);
-  return json::forwarded_name(dialects, name);
+  return json::can_be_marked(name) ? json::forwarded_name(dialects, name) : marked_as_fixed(dialects, name);
 }
 }  // namespace
 
