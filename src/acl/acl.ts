@@ -14,8 +14,15 @@ import { COMMAND_LINE } from '../config/file.js';
 import type { CompiledUser } from '../native/acl.js';
 import type { NativeServer } from '../native/addon.js';
 import { type Declaration, type Declared, findConflicts } from './declarations.js';
+import {
+  loginOf,
+  type PasswordDecision,
+  type PasswordSources,
+  resolveDefaultPassword,
+} from './default-password.js';
 import { applyLine, parseAclFile } from './file.js';
 import { AclLog, type Refusal } from './log.js';
+import { NOPASS_CONFLICT, PASSWORD_LOG, passwordConflict } from './password-texts.js';
 import { checkRoleName, Role } from './role.js';
 import { hasSpaces, joinSelectors, RULE_ERRORS } from './rules.js';
 import type { RuleContext } from './selector.js';
@@ -38,10 +45,6 @@ export interface AclOptions {
 
 /** The user as which nodes log in to each other while users are shared. Only the data plane has it. */
 export const NODE_USER = '@node';
-
-/** Valkey's CONFIG REWRITE writes such a line on a server without a password. */
-const NOPASS_CONFLICT =
-  "A 'user default' line has nopass, so requirepass would have no effect. Remove that line, or replace its nopass with the password.";
 
 /** A draft has no data plane. */
 const NO_DATA_PLANE: AclOptions['native'] = {
@@ -68,6 +71,11 @@ export class Acl {
   readonly #subscribable = new Map<string, string>();
   #requirepass: string;
   #requirepassWins = false;
+  /**
+   * The default user for `acl-autosave`: as it would be without the CONFIG SET requirepass since the last ACL SAVE or CONFIG
+   * REWRITE. A restart brings back the `requirepass` of the configuration, and replicas and tools log in with that.
+   */
+  #defaultToStore: User;
   /** Why the configuration's default user is not fit for use. */
   #passwordConflict: string | null = null;
   /** The configuration has a `user default` line. */
@@ -81,9 +89,19 @@ export class Acl {
   constructor(options: AclOptions) {
     this.#options = options;
     this.#requirepass = options.config.str('requirepass');
-    this.#file = new StoredUsers(options);
     this.#context = ruleContext(options.config, options.commands, (text) => options.log.warning(text));
-    this.#put(this.#withRequirepass(User.standard(this.#context)));
+    this.#file = new StoredUsers(options, this.#context);
+    this.#defaultToStore = this.#impliedDefault(this.#requirepass);
+    this.#put(this.#defaultToStore);
+  }
+
+  get #default(): User {
+    return this.#users.get(DEFAULT_USER)!;
+  }
+
+  /** The default user that this `requirepass` alone gives. */
+  #impliedDefault(password: string): User {
+    return User.standard(this.#context).withPassword(password);
   }
 
   /**
@@ -92,7 +110,7 @@ export class Acl {
    */
   followPassword(isShared = false): void {
     const password = this.#options.config.str('requirepass');
-    const user = this.#users.get(DEFAULT_USER)!;
+    const user = this.#default;
     if (password === this.#requirepass && (password === '' || user.hasPassword(password))) {
       if (password !== '' && user.passwords.length > 1)
         this.#options.log.warning(
@@ -102,23 +120,28 @@ export class Acl {
     }
     this.#requirepass = password;
     if (isShared) return;
-    this.#put(this.#withRequirepass(user.clone()));
+    this.#put(user.withPassword(password));
     this.#warnOfStoredPassword();
   }
 
   #warnOfStoredPassword(): void {
     const { config, log } = this.#options;
+    if (this.#requirepassWins) return;
     const hasFile = config.str('aclfile') !== '';
-    if (this.#requirepassWins || !(hasFile ? !config.bool('acl-autosave') : this.#hasDefaultLine)) return;
-    log.warning(
-      `A stored 'user default' line overrides requirepass at the next start. Run ${hasFile ? 'ACL SAVE' : 'CONFIG REWRITE'} to keep the new password.`,
-    );
+    if (hasFile && config.bool('acl-autosave')) {
+      if (this.#default.describe() !== this.#defaultToStore.describe())
+        log.warning(
+          'acl-autosave does not store a change of requirepass. Run CONFIG REWRITE to keep the new password.',
+        );
+    } else if (hasFile || this.#hasDefaultLine)
+      log.warning(
+        `A stored 'user default' line overrides requirepass at the next start. Run ${hasFile ? 'ACL SAVE' : 'CONFIG REWRITE'} to keep the new password.`,
+      );
   }
 
-  /** Whether the default user is what this `requirepass` alone makes it. */
-  #isDefaultImpliedBy(password: string): boolean {
-    const implied = this.#withRequirepass(User.standard(this.#context), password);
-    return this.#users.get(DEFAULT_USER)!.describe() === implied.describe();
+  /** Whether the user is what this `requirepass` alone makes the default user. */
+  #isImpliedBy(password: string, user = this.#default): boolean {
+    return user.describe() === this.#impliedDefault(password).describe();
   }
 
   /** The next start would set a retired password, whatever `requirepass` the file has. */
@@ -128,44 +151,34 @@ export class Acl {
 
   /** Anyone may run any command. */
   get isUnrestricted(): boolean {
-    return !this.#isLocked && this.#requirepass === '' && this.#isDefaultImpliedBy('');
+    return !this.#isLocked && this.#requirepass === '' && this.#isImpliedBy('');
   }
 
-  #withRequirepass(user: User, password = this.#options.config.str('requirepass')): User {
-    user.apply('resetpass');
-    user.apply(password === '' ? 'nopass' : `>${password}`);
-    return user;
+  /** Decides between `requirepass` and the user of a `user default` line. */
+  #decide(
+    user: User,
+    line: PasswordSources['line'],
+    password: string,
+    isStampOutdated = false,
+  ): PasswordDecision {
+    const isArgument = this.#options.config.passwordArgument !== null;
+    const source = this.#requirepassWins ? 'container' : isArgument ? 'argument' : 'config-file';
+    const requirepass = password === '' ? 'none' : source;
+    const login = loginOf(user, password);
+    const inFile = this.#options.config.passwordBeforeArgument;
+    const listsFilePassword = !this.#isStarted && inFile !== '' && user.hasPassword(inFile);
+    return resolveDefaultPassword({ requirepass, line, login, listsFilePassword, isStampOutdated });
   }
 
-  /**
-   * Settles a conflict between `requirepass` and a `user default` line that has just been loaded.
-   * `isEdited`: `requirepass` has changed since the server wrote that line.
-   */
-  #reconcileRequirepass(isEdited = false): void {
-    const { config, log } = this.#options;
-    const password = config.str('requirepass');
-    const user = this.#users.get(DEFAULT_USER)!;
-    if (password === '') {
-      if (isEdited && user.passwords.length > 0)
-        log.warning(
-          'WARNING: requirepass was removed, but the ACL file keeps the password. To have none, send ACL SETUSER default nopass.',
-        );
-      return;
+  /** For the default user of a line that has just been loaded. */
+  #applyDecision({ name, winner }: PasswordDecision): void {
+    const [level, text] = PASSWORD_LOG[name] ?? [];
+    if (level !== undefined) this.#options.log[level](text!);
+    if (winner === 'requirepass') this.#put(this.#default.withPassword(this.#requirepass));
+    if (winner === 'file-requirepass') {
+      this.#requirepass = this.#options.config.passwordBeforeArgument;
+      this.#options.config.assign('requirepass', this.#requirepass);
     }
-    if (isEdited)
-      log.notice("requirepass has changed, and replaces the passwords of the 'user default' line.");
-    else if (user.hasPassword(password)) return;
-    else if (this.#requirepassWins)
-      log.notice("The container's password replaces those of the 'user default' line.");
-    else if (user.isOpen)
-      log.warning("WARNING: requirepass replaces the nopass of the ACL file's 'user default' line.");
-    else {
-      log.warning(
-        `WARNING: requirepass has no effect, because a 'user default' line overrides it. Remove that line, or put the password into it.`,
-      );
-      return;
-    }
-    this.#put(this.#withRequirepass(user.clone()));
   }
 
   /**
@@ -178,7 +191,6 @@ export class Acl {
     const [conflict] = findConflicts(declared, file);
     if (conflict !== undefined) throw new AclFatal(conflict);
     this.#requirepassWins = declared.requirepassWins ?? false;
-    this.#hasDefaultLine = declared.users.some(({ name }) => name === DEFAULT_USER);
     this.#roles = this.#build('role', declared.roles, (name) => new Role(name, this.#context));
     const users = this.#build('user', declared.users, (name) => new User(name, this.#context));
     for (const user of users.values()) {
@@ -190,40 +202,29 @@ export class Acl {
       }
       this.#put(user);
     }
-    if (this.#requirepass !== '' && !this.#requirepassWins && users.get(DEFAULT_USER)?.isOpen)
-      throw new AclFatal(NOPASS_CONFLICT);
-    this.#passwordConflict = this.#findEditedPassword(declared);
-    // The controller's file may override both lines, but has not been read yet.
-    if (!config.bool('shared-users')) this.checkEditedPassword();
-    if (declared.users.length > 0) this.#reconcileRequirepass();
+    const line = declared.users.findLast(({ name }) => name === DEFAULT_USER);
+    if (line !== undefined) this.#startWithDefaultLine(line);
     const errors = file ? this.load() : null;
     if (errors !== null) throw new AclFatal(`Aborting Valkey startup because of ACL errors: ${errors}`);
     this.#isStarted = true;
   }
 
+  /** @throws AclFatal */
+  #startWithDefaultLine({ source }: Declaration): void {
+    this.#hasDefaultLine = true;
+    // An embedded server's option is a source of its own.
+    const place = [COMMAND_LINE, 'user'].includes(source) ? 'argument' : 'config-file';
+    const decision = this.#decide(this.#default, place, this.#requirepass);
+    if (decision.winner === 'refusal') throw new AclFatal(NOPASS_CONFLICT);
+    if (decision.winner === 'shared-users') this.#passwordConflict = passwordConflict(source);
+    // The controller's file may override both lines, but has not been read yet.
+    if (!this.#options.config.bool('shared-users')) this.checkEditedPassword();
+    this.#applyDecision(decision);
+  }
+
   /** An edit of `requirepass` must not leave the former password valid. @throws AclFatal */
   checkEditedPassword(): void {
     if (this.#passwordConflict !== null) throw new AclFatal(this.#passwordConflict);
-  }
-
-  /** An argument may just be older than the file. */
-  #findEditedPassword({ users }: Declared): string | null {
-    const line = users.findLast(({ name }) => name === DEFAULT_USER);
-    // An embedded server's option is a source of its own.
-    if (line === undefined || [COMMAND_LINE, 'user'].includes(line.source)) return null;
-    const isArgument = this.#options.config.passwordArgument !== null;
-    if (isArgument || this.#requirepassWins || !this.#hasOtherPasswords || this.#requirepass === '')
-      return null;
-    return (
-      `requirepass would have no effect, because the 'user default' line in ${line.source} has other passwords. ` +
-      'Remove requirepass if those are valid. Otherwise replace them with its password, or remove the line.'
-    );
-  }
-
-  /** The default user can log in, but not with `requirepass`. */
-  get #hasOtherPasswords(): boolean {
-    const user = this.#users.get(DEFAULT_USER)!;
-    return user.enabled && user.passwords.length > 0 && !user.hasPassword(this.#requirepass);
   }
 
   /** The last declaration of a name wins. @throws AclFatal */
@@ -311,6 +312,11 @@ export class Acl {
       if (error !== null) return `Error in ACL SETUSER modifier '${rule}': ${RULE_ERRORS[error]}`;
     }
     this.#put(user);
+    if (name === DEFAULT_USER) {
+      this.#defaultToStore = this.#defaultToStore.clone();
+      // The removal of a password that only CONFIG SET has given fails here, and is not needed.
+      for (const rule of rules) this.#defaultToStore.apply(rule);
+    }
     return null;
   }
 
@@ -387,10 +393,16 @@ export class Acl {
     }
     const error = this.replace(text, file);
     if (error !== null || this.#isDraft) return error;
-    const given = this.fileLines();
-    this.#reconcileRequirepass(!this.#isStarted && this.#file.isOutdated(text));
-    // The next start would reconcile them as this one has, but ACL LOAD may have used a password of CONFIG SET.
-    this.#file.loaded(text, this.#isStarted ? given : this.fileLines());
+    const isStampOutdated = this.#file.isStampOutdated(text, !this.#isStarted);
+    this.#file.loaded(text, this.fileLines());
+    // These passwords differ after CONFIG SET.
+    const { nextPassword } = this.#file;
+    const next = this.#decide(this.#defaultToStore, 'acl-file', nextPassword, isStampOutdated);
+    if (next.winner === 'requirepass') {
+      this.#defaultToStore = this.#defaultToStore.withPassword(nextPassword);
+      if (!isStampOutdated) this.#file.defaultResolvesTo(`user ${this.#defaultToStore.describe()}`);
+    }
+    this.#applyDecision(this.#decide(this.#default, 'acl-file', this.#requirepass, isStampOutdated));
     return null;
   }
 
@@ -399,11 +411,11 @@ export class Acl {
     const parsed = parseAclFile(text, file, this.#context);
     if (typeof parsed === 'string') return parsed;
     const { users, roles } = parsed;
-    if (!users.has(DEFAULT_USER))
-      users.set(
-        DEFAULT_USER,
-        this.#isDraft ? this.#users.get(DEFAULT_USER)! : this.#withRequirepass(User.standard(this.#context)),
-      );
+    const line = users.get(DEFAULT_USER);
+    users.set(
+      DEFAULT_USER,
+      line ?? (this.#isDraft ? this.#default : this.#impliedDefault(this.#requirepass)),
+    );
     const missing = users.get(DEFAULT_USER)!.missingRole(roles);
     if (missing !== undefined)
       return `The default user holds the role '${missing}'. Define that role or the default user in ${file}`;
@@ -412,6 +424,7 @@ export class Acl {
       if (!users.has(name)) this.remove(name);
     }
     for (const user of users.values()) this.#put(user);
+    this.#defaultToStore = line ?? this.#impliedDefault(this.#file.nextPassword);
     return null;
   }
 
@@ -459,6 +472,7 @@ export class Acl {
       const hasNewRole = user.roles.some((name) => this.#roles.get(name) !== oldRoles.get(name));
       if (hasNewRole || user !== this.#users.get(user.name)) this.#put(user);
     }
+    this.#defaultToStore = this.#default;
     return unreadable;
   }
 
@@ -485,15 +499,35 @@ export class Acl {
 
   /** Writes the ACL file. Returns false on failure, and logs the reason. */
   save(): boolean {
-    return this.#file.save(this.fileLines());
+    if (!this.#file.save(this.fileLines())) return false;
+    this.#defaultToStore = this.#default;
+    const { config, log } = this.#options;
+    if (
+      config.str('failover-group') !== '' &&
+      !this.#requirepassWins &&
+      this.#requirepass !== this.#file.nextPassword
+    )
+      log.warning(
+        'WARNING: The configuration still has the former requirepass, with which replicas log in after a restart. Run CONFIG REWRITE too.',
+      );
+    return true;
   }
 
-  /** Follows a start, and a change of users or of `requirepass`. Returns whether there was anything to write. */
-  autosave(): boolean {
+  /** Whether `acl-autosave` applies. */
+  get autosaves(): boolean {
     const { config } = this.#options;
-    if (config.str('aclfile') === '' || !config.bool('acl-autosave')) return false;
-    const isDefaultImplied = this.#isDefaultImpliedBy(this.#file.nextPassword);
-    return this.#file.update({ lines: this.fileLines(), isDefaultImplied });
+    return config.str('aclfile') !== '' && config.bool('acl-autosave');
+  }
+
+  /** Writes the changes of users to the ACL file. */
+  autosave(): void {
+    if (!this.autosaves) return;
+    const stored = this.#defaultToStore;
+    const live = `user ${this.#default.describe()}`;
+    this.#file.update({
+      lines: this.fileLines().map((line) => (line === live ? `user ${stored.describe()}` : line)),
+      isDefaultImplied: this.#isImpliedBy(this.#file.nextPassword, stored),
+    });
   }
 
   /** The text after `user` and `role` on each line of a file. */
@@ -509,19 +543,21 @@ export class Acl {
   readonly configLines = {
     ...this.lines,
     users: (): string[] => {
-      this.#hasDefaultLine ||= !this.#isDefaultImpliedBy(this.#requirepass) || this.#isArgumentOutdated;
+      this.#hasDefaultLine ||= !this.#isImpliedBy(this.#requirepass) || this.#isArgumentOutdated;
       return this.all()
         .filter(({ name }) => name !== DEFAULT_USER || this.#hasDefaultLine)
         .map((user) => user.describe());
     },
     omitsPassword: (): boolean => {
-      const isOverridden = this.#hasOtherPasswords && this.#options.config.str('aclfile') === '';
-      return this.#requirepass !== '' && (isOverridden || this.#users.get(DEFAULT_USER)!.isOpen);
+      const login = loginOf(this.#default, this.#requirepass);
+      const isOverridden = login === 'other-passwords' && this.#options.config.str('aclfile') === '';
+      return this.#requirepass !== '' && (isOverridden || login === 'nopass');
     },
   };
 
   /** CONFIG REWRITE has succeeded. */
   configRewritten(): void {
+    this.#defaultToStore = this.#default;
     if (this.#requirepassWins || this.#options.config.passwordArgument !== null) return;
     this.#file.nextPassword = this.configLines.omitsPassword() ? '' : this.#requirepass;
   }

@@ -1,4 +1,4 @@
-/** ACL files: one user or role per line, as ACL LIST shows it. */
+/** ACL files: one user or role per line, as ACL LIST shows it. A line that begins with `#` is a comment. */
 
 import { randomBytes } from 'node:crypto';
 import { trimBytes } from '../base/bytes.js';
@@ -8,7 +8,8 @@ import { openAddon } from '../native/addon.js';
 import { checkRoleName, Role } from './role.js';
 import { hasSpaces, joinSelectors, RULE_ERRORS } from './rules.js';
 import type { RuleContext } from './selector.js';
-import { User } from './user.js';
+import { withoutStamp } from './stamp.js';
+import { DEFAULT_USER, User } from './user.js';
 
 const UNCHANGED = 'WARNING: ACL errors detected, no change to the previously active ACL rules was performed';
 
@@ -18,17 +19,32 @@ export interface AclFile {
   roles: Map<string, Role>;
 }
 
+/** None for an empty line or a comment. */
+export function wordsOf(raw: string): string[] {
+  const line = trimBytes(raw, ' \t\r');
+  if (line === '' || line.startsWith('#')) return [];
+  const words = line.split(' ');
+  // The rules of a stamp would undo a `nopass` that someone has put before it.
+  return words[1] === DEFAULT_USER && words.includes('nopass') ? withoutStamp(line).split(' ') : words;
+}
+
+/** The line of a user or role as the server would write it. Empty if it has an error. */
+export function describeLine(line: string, context: RuleContext): string {
+  const [keyword, name = '', ...args] = wordsOf(line);
+  const subject = keyword === 'role' ? new Role(name, context) : new User(name, context);
+  return applyLine(subject, args, '') === '' ? `${keyword} ${subject.describe()}` : '';
+}
+
 /** Returns the users and roles in a file's text, or all its errors. `file` is its name in messages. */
 export function parseAclFile(text: string, file: string, context: RuleContext): AclFile | string {
   const users = new Map<string, User>();
   const roles = new Map<string, Role>();
   const places = new Map<User, string>();
   let errors = '';
-  for (const [i, raw] of text.split('\n').entries()) {
-    const line = trimBytes(raw, ' \t\r');
-    if (line === '') continue;
+  for (const [i, line] of text.split('\n').entries()) {
+    const [keyword, name, ...args] = wordsOf(line);
+    if (keyword === undefined) continue;
     const place = `${file}:${i + 1}`;
-    const [keyword, name, ...args] = line.split(' ');
     if (keyword === 'role') {
       errors += addRole(roles, name, args, place, context);
     } else if (keyword !== 'user' || name === undefined) {

@@ -50,6 +50,14 @@ export class User {
     return copy;
   }
 
+  /** A copy with only this password, or with `nopass` if it is empty. */
+  withPassword(password: string): User {
+    const copy = this.clone();
+    copy.apply('resetpass');
+    copy.apply(password === '' ? 'nopass' : `>${password}`);
+    return copy;
+  }
+
   /** Returns why the rule cannot be applied, or null. Whether a role exists is left to `missingRole`. */
   apply(rule: string): RuleError | null {
     this.#description = null;

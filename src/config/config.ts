@@ -308,6 +308,8 @@ export class Config implements ValidationContext {
 
   /** `requirepass`, if the command line has set it, or standard input may have. */
   passwordArgument: string | null = null;
+  /** The `requirepass` of the files, if the command line has replaced it. */
+  passwordBeforeArgument = '';
 
   /** Replaces `primaryuser` and `primaryauth` while users are shared. */
   nodeLogin: { readonly user: string; readonly password: string } | null = null;

@@ -293,6 +293,8 @@ class Loader {
     const parameter = findParameter(name);
     if (parameter !== null) {
       this.given.add(parameter.name);
+      if (parameter.name === 'requirepass' && place.source === COMMAND_LINE)
+        this.#config.passwordBeforeArgument ||= this.#config.str('requirepass');
       if (!isMultiple(parameter)) {
         if (values.length !== 1) return 'wrong number of arguments';
         return this.#config.load(parameter, values, false);

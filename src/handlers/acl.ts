@@ -31,13 +31,9 @@ function redactFrom({ server }: CommandCall, args: readonly string[], first: num
 }
 
 function changeUsers({ server, client }: CommandCall, run: AclChange): Reply | Promise<Reply> {
-  const user = server.native.acl.userOf(client.id) ?? '';
   const reply = refuseLocalChange({ server, client }) ?? server.users.change(client, run);
-  const hasWritten = !(reply instanceof ErrorReply) && server.users.autosave();
-  // Each write waits for the disk. A deferred reply ends this client's turn, so that its pipeline does not stop the others.
-  // A client whose user is gone would be closed before that reply.
-  const yields = hasWritten && client.mayBlock && server.acl.get(user) !== undefined;
-  return yields ? Promise.resolve(reply) : reply;
+  if (!(reply instanceof ErrorReply)) server.users.autosaveBeforeReplies();
+  return reply;
 }
 
 /** ACL CAT [category] */

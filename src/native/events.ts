@@ -57,6 +57,8 @@ export type NativeEvent =
   | { type: 'slot-client-closing'; client: ClientId; reason: string }
   | { type: 'slot-client-gone'; client: ClientId }
   | { type: 'slots-swept' }
+  // Replies are about to be sent, after `reactor.reportBatchEnd`.
+  | { type: 'batch-ended' }
   // A turn is about to begin, while `testing.reportTurns` is on.
   | { type: 'turn' }
   // A slot or, without `slot`, a database has been flushed.

@@ -74,6 +74,8 @@ export interface ReactorBinding {
   cron(hz: number): void;
   /** The number of changes since the last save; null while loading, undefined during DEBUG PAUSE-CRON. */
   changes(): number | null | undefined;
+  /** Asks for one `batch-ended` event. */
+  reportBatchEnd(): void;
   /** Stops accepting, reading and executing, beginning with the request after the running one. */
   halt(): void;
   /** halt(), and closes every connection without sending its pending replies. */

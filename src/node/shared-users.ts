@@ -27,6 +27,8 @@ export interface SharedUsersDependencies {
   settleSoon(): void;
   /** Runs `work` once the core has had a turn to write the replies that have just resolved. */
   afterReply(work: () => void): void;
+  /** See Loop.atBatchEnd. */
+  atBatchEnd(work: () => void): void;
   /** Words a refusal of the controller for this kind of deployment. */
   describeRefusal(refusal: string): string;
 }
@@ -71,7 +73,7 @@ export class SharedUsers implements UsersHost {
     config.onChange((names) => {
       if (names.includes('shared-users') || names.includes('cluster-bus-password')) this.#updateLogin();
       if (names.includes('requirepass')) acl.followPassword(this.#shared !== null);
-      if (names.includes('requirepass') || names.includes('acl-autosave')) this.autosave();
+      if (names.includes('acl-autosave')) this.autosave();
       if (!config.bool('shared-users')) acl.setLocked(false);
     });
   }
@@ -151,9 +153,14 @@ export class SharedUsers implements UsersHost {
     });
   }
 
-  /** Returns whether there was anything to write. The controller's file has the shared users. */
-  autosave(): boolean {
-    return !this.isInUse && this.#deps.acl.autosave();
+  /** The controller's file has the shared users. */
+  autosave(): void {
+    if (!this.isInUse) this.#deps.acl.autosave();
+  }
+
+  /** A pipeline of changes writes the file once. */
+  autosaveBeforeReplies(): void {
+    if (this.#deps.acl.autosaves) this.#deps.atBatchEnd(() => this.autosave());
   }
 
   /** The core checks a command when it arrives, but other changes may come first. Returns whether those have revoked the client. */

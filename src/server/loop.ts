@@ -41,6 +41,8 @@ const MAX_ARGUMENTS = 1024 * 1024;
 const offsets = new Int32Array(MAX_ARGUMENTS);
 /** Smaller replies are sent without checking the free heap. */
 const LARGE_REPLY = 4 * 1024 * 1024;
+/** The commands that continue a batch of changes to users. ACL LOAD must find the earlier changes in the file. */
+const BATCHED = /^acl\|(?!load)/;
 const REPLY_TOO_LARGE = new ErrorReply('ERR not enough memory for the reply in the JavaScript heap');
 
 export interface LoopOptions {
@@ -82,6 +84,7 @@ export class Loop {
   #changes: number | null = null;
   /** The deferred reply of the last upcall. */
   #promised: Promise<string> | undefined;
+  #atBatchEnd: (() => void) | undefined;
 
   /** @throws Error when the command table and the native handlers do not agree. */
   constructor(options: LoopOptions) {
@@ -105,6 +108,8 @@ export class Loop {
           ),
         program: (number, clientId, resp, keys, count, joined) => {
           this.markActive();
+          // A script that runs long lets earlier replies leave, and no JavaScript can run then.
+          this.endBatch();
           return options.context().programs.run(number, clientId, resp, keys, count, joined, offsets);
         },
         task: (clientId, taskId) => this.#replyLater(clientId, taskId),
@@ -185,6 +190,19 @@ export class Loop {
     this.#changes = changes;
   }
 
+  /** Runs `work` before the next reply leaves, or a TypeScript command of another kind runs. It replaces the work of an earlier call. */
+  atBatchEnd(work: () => void): void {
+    this.#atBatchEnd = work;
+    this.native.reactor.reportBatchEnd();
+  }
+
+  endBatch(): void {
+    const work = this.#atBatchEnd;
+    if (work === undefined) return;
+    this.#atBatchEnd = undefined;
+    this.#options.boundary.run('the end of a batch', 'continue', work);
+  }
+
   /** Stops serving: closes the sockets and stops keeping Node's loop alive. */
   stop(): void {
     clearInterval(this.#timer);
@@ -205,6 +223,8 @@ export class Loop {
 
   #upcall(commandId: number, client: ClientContext, args: string[]): string | undefined {
     if (!this.#isRoutineQuery[commandId]) this.markActive();
+    if (this.#atBatchEnd !== undefined && !BATCHED.test(this.#options.commands.all[commandId]!.fullName))
+      this.endBatch();
     const handler = this.#handlers[commandId];
     if (handler === undefined) {
       // The arity check keeps container commands from being called without a subcommand.

@@ -407,6 +407,7 @@ export class Server implements ServerContext {
     'slot-client-closing': ({ client, reason }) => this.cluster?.migrations.clientClosing(client, reason),
     'slot-client-gone': ({ client }) => this.cluster?.migrations.clientGone(client),
     'slots-swept': () => this.cluster?.migrations.swept(),
+    'batch-ended': () => this.#loop.endBatch(),
     turn: () => this.#host.onTurn?.(),
     flushed: ({ slot }) => this.cluster?.migrations.flushed(slot),
   };
@@ -572,6 +573,7 @@ export class Server implements ServerContext {
       userOf: (client) => this.native.acl.userOf(client) ?? null,
       afterReply: (work) =>
         setImmediate(() => setImmediate(this.boundary.wrap('a change of users', 'stop', work))),
+      atBatchEnd: (work) => this.#loop.atBatchEnd(work),
       settleSoon: () => this.node?.host.settleSoon(),
       describeRefusal: (refusal) => this.#group?.describeRefusal(refusal) ?? refusal,
     });

@@ -113,3 +113,37 @@ describe.skipIf(findValkeyServer() === undefined)('a Valkey replica', () => {
     }
   });
 });
+
+describe.skipIf(findValkeyServer() === undefined)('MIGRATE to Valkey', () => {
+  const start = async () => {
+    const [source, target] = await Promise.all([
+      startServer('Kvasir', ...PACKED),
+      startServer('Valkey', ...PACKED),
+    ]);
+    await fill(source.client);
+    await run(source.client, 'SET plain 1');
+    const migrate = (options: string) =>
+      `MIGRATE 127.0.0.1 ${target.port}  0 60000 ${options}KEYS ${KEYS.join(' ')} plain`;
+    return { source: source.client, target: target.client, migrate };
+  };
+
+  test('copies and moves the values, also inside MULTI', async () => {
+    const { source, target, migrate } = await start();
+    await run(source, migrate('COPY '));
+    await expectEqualData([source], [target]);
+    await run(source, 'EXPIRE stream 900');
+    const before = await digests(source);
+    expect((await run(source, 'MULTI', migrate('REPLACE '), 'EXEC')).at(-1)).toEqual(['OK']);
+    expect([await source.send('DBSIZE'), await digests(target)]).toEqual([0, before]);
+    expect(await target.send('TTL', 'stream')).toBeGreaterThan(0);
+  });
+
+  test('keeps only a key that the target has already', async () => {
+    const { source, target, migrate } = await start();
+    await run(target, 'SET hash own');
+    expect(await source.send(...migrate('').split(' '))).toMatchObject({
+      message: expect.stringContaining('BUSYKEY'),
+    });
+    expect([await source.send('KEYS', '*'), await target.send('GET', 'hash')]).toEqual([['hash'], 'own']);
+  });
+});

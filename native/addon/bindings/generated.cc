@@ -368,6 +368,15 @@ Napi::Value to_js(Napi::Env env, const SlotsSweptEvent& value) {
 }
 
 template <>
+Napi::Value to_js(Napi::Env env, const BatchEndedEvent& value) {
+  return make_object(env, "("
+  ") => ({"
+    "'type': 'batch-ended',"
+  "})", {
+  });
+}
+
+template <>
 Napi::Value to_js(Napi::Env env, const TurnEvent& value) {
   return make_object(env, "("
   ") => ({"
@@ -2125,6 +2134,7 @@ constexpr Method<BindingContext> kReactorBinding[] = {
   {"describeClient", invoke_method<&ReactorBinding::describe_client>},
   {"cron", invoke_method<&ReactorBinding::cron>},
   {"changes", invoke_method<&ReactorBinding::changes>},
+  {"reportBatchEnd", invoke_method<&ReactorBinding::report_batch_end>},
   {"halt", invoke_method<&ReactorBinding::halt>},
   {"dropConnections", invoke_method<&ReactorBinding::drop_connections>},
 };

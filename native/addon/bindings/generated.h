@@ -683,6 +683,7 @@ struct ReactorBinding : BindingContext {
   std::string describe_client(uint64_t client);
   void cron(int64_t hz);
   std::optional<std::variant<Number, std::monostate>> changes();
+  void report_batch_end();
   void halt();
   void drop_connections();
 };

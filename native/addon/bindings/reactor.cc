@@ -87,6 +87,8 @@ std::optional<std::variant<Number, std::monostate>> ReactorBinding::changes() {
   return Number(core.keyspace.dirty());
 }
 
+void ReactorBinding::report_batch_end() { reactor.report_batch_end(); }
+
 void ReactorBinding::halt() { reactor.halt(); }
 
 void ReactorBinding::drop_connections() { reactor.drop_connections(); }

@@ -217,6 +217,7 @@ void Reactor::fill_fsync_group(uint64_t turn_began_us) {
 // Hands the executed writes to the AOF and the replicas. Returns false if no reply may be sent.
 bool Reactor::commit() {
   Core& core = engine_->core;
+  end_batch();
   engine_->commands_done();
   if (engine_->aof.active() && !persist()) return false;
   if (core.commits.enabled) [[unlikely]]
@@ -225,6 +226,13 @@ bool Reactor::commit() {
   if (!core.replication.waiting().empty()) engine_->waits.serve_waiting_for_replicas();
   if (!core.replication.replicas().empty()) replica_feed_.queue_flushes();
   return true;
+}
+
+void Reactor::end_batch() {
+  if (!reports_batch_end_) [[likely]]
+    return;
+  reports_batch_end_ = false;
+  engine_->core.hooks->emit(BatchEndedEvent{});
 }
 
 // If the AOF cannot be made durable, drops all connections and returns false.
@@ -328,6 +336,7 @@ void Reactor::serve_while_busy() {
   reader_.receive();
   runner_.run_queued_while_busy();
   reader_.swap_queue(&queued_earlier);
+  end_batch();
   // Writes from earlier in the turn must go to the AOF and the replicas now, because their replies are sent
   // too.
   if (!engine_->aof.active() || persist()) {

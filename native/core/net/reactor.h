@@ -39,6 +39,9 @@ class Reactor final : private ConnectionHandler {
   // For a process that may end without a shutdown: an AOF write no longer waits for a running fsync.
   void force_aof_writes() { forces_aof_writes_ = true; }
 
+  // Emits one BatchEndedEvent before the next replies are sent.
+  void report_batch_end() { reports_batch_end_ = true; }
+
   // To be called once the engine has a tier. Throws std::system_error.
   void start_cold_reads();
 
@@ -84,6 +87,7 @@ class Reactor final : private ConnectionHandler {
   void catch_up_with_primary();
   void fill_fsync_group(uint64_t turn_began_us);
   bool commit();
+  void end_batch();
   bool persist();
   void deliver();
   void send_replies();
@@ -117,7 +121,7 @@ class Reactor final : private ConnectionHandler {
   PrimaryPort primary_tls_port_{&engine_->core, poller_, &connections_, &dismissals_, ListenerKind::kTls};
   Listeners listeners_{&engine_->core, poller_, &connections_, &primary_port_, &primary_tls_port_};
   OutboundLinks links_{&engine_->core, poller_, &connections_};
-  MigrateLinks migrate_links_{poller_};
+  MigrateLinks migrate_links_{&engine_->core, poller_};
   ReplicaFeed replica_feed_{
       {engine_->client_limits, engine_->core, engine_->stream}, poller_, &connections_, &writer_};
   ReplyWriter writer_{{engine_->client_limits, engine_->core, engine_->held, engine_->stream},
@@ -156,6 +160,7 @@ class Reactor final : private ConnectionHandler {
   FsyncGroup fsync_group_;
   std::unique_ptr<ColdReads> cold_reads_;
   bool forces_aof_writes_ = false;
+  bool reports_batch_end_ = false;
 
   int64_t cron_hz_ = 0;                            // 0: the cron has not started
   uint64_t next_cron_us_ = 0;                      // mono_us()

@@ -121,6 +121,9 @@ struct SlotClientGoneEvent {
 struct SlotsSweptEvent {
 };
 
+struct BatchEndedEvent {
+};
+
 struct TurnEvent {
 };
 
@@ -154,6 +157,7 @@ using EventVariant = std::variant<
   SlotClientClosingEvent,
   SlotClientGoneEvent,
   SlotsSweptEvent,
+  BatchEndedEvent,
   TurnEvent,
   FlushedEvent>;
 

@@ -6,6 +6,7 @@ import { startKvasir } from '../../support/kvasir.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
 const USERS = 'user former on >pw ~* +@read\nuser shop on >leaked ~* +@read\n';
+const STAMPED = readFileSync(new URL('../../fixtures/release-0.10.0/stamped.acl', import.meta.url), 'latin1');
 
 async function start(users: string, settings = '') {
   const directory = temporaryDirectory();
@@ -35,7 +36,7 @@ async function start(users: string, settings = '') {
 test('every change of users and roles is in the file before its reply', async () => {
   const { run, text, loginsAfterCrash } = await start(USERS);
   await run('ACL SETROLE reader ~* +get');
-  expect(text()).toMatch(/^role reader /);
+  expect(text()).toMatch(/^role reader /m);
   await run('ACL DELROLE reader');
   expect(text()).not.toContain('role');
   await run('ACL DELUSER former', 'MULTI', 'ACL SETUSER shop resetpass >fresh', 'EXEC');
@@ -52,18 +53,38 @@ test('the file stays as it is while nothing changes, after ACL LOAD, and with ac
   expect(text()).toBe(users);
 });
 
-test('an edit that was not loaded stays, until ACL SAVE', async () => {
-  const { server, aclfile, run, text } = await start(USERS);
-  const edited = `${USERS}user added on >pw\n`;
-  writeFileSync(aclfile, edited);
-  await run('ACL DELUSER former');
-  await server.logged(/A restart will undo the change of users.*an edit that was not loaded/);
-  expect([text(), await (await server.connect()).send('ACL', 'USERS')]).toEqual([
-    edited,
-    ['default', 'shop'],
+test('only the lines of changed users are replaced, whatever else was edited', async () => {
+  const { server, aclfile, run, text } = await start(`# Staff\n${USERS}`);
+  writeFileSync(
+    aclfile,
+    `\ufeff# Staff\r\n\r\n  user former on >pw +@read ~*\r\n user shop on allkeys >leaked +@read\r\nuser added on >pw`,
+  );
+  await run('ACL DELUSER former', 'ACL SETUSER shop resetpass', 'ACL SETUSER new');
+  expect(text().split('\n')).toEqual([
+    ...['# Staff', '', 'user shop on ~* resetchannels -@all +@read'],
+    ...['user added on >pw', 'user new off resetchannels -@all', ''],
   ]);
+  expect(server.log).not.toContain('A restart will undo');
+});
+
+test("an edit of a user's own line stays until ACL SAVE, but does not keep a deleted user", async () => {
+  const { server, aclfile, run, text } = await start(USERS);
+  writeFileSync(aclfile, 'user former on >edited\nuser shop on >edited\n');
+  await run('ACL SETUSER shop +set', 'ACL DELUSER former');
+  await server.logged(
+    /A restart will undo the change of users.*For user shop, the file has an edit that was not loaded/,
+  );
+  expect(text()).toBe('user shop on >edited\n');
   await run('ACL SAVE', 'ACL DELUSER shop');
   expect(text()).toMatch(/^user default [^\n]*\n$/);
+});
+
+test('the file keeps a role that a line which was not loaded needs', async () => {
+  const { server, aclfile, run, loginsAfterCrash } = await start('role reader +get\n');
+  writeFileSync(aclfile, 'role reader +get\nuser added on >pw role=reader\n');
+  await run('ACL DELROLE reader');
+  await server.logged(/A restart will undo the change of users.*The roles have an edit/);
+  expect(await loginsAfterCrash('added pw')).toEqual(['added pw']);
 });
 
 test('a file that cannot be written only warns, and a link stays a link', async () => {
@@ -74,8 +95,9 @@ test('a file that cannot be written only warns, and a link stays a link', async 
   writeFileSync(`${aclfile}.target`, USERS);
   symlinkSync(`${aclfile}.target`, aclfile);
   await run('ACL SETUSER shop off');
+  expect(readFileSync(aclfile, 'latin1')).not.toContain('former');
   expect(lstatSync(aclfile).isSymbolicLink()).toBe(true);
-  expect(readFileSync(`${aclfile}.target`, 'latin1')).toMatch(/^user shop off [^\n]*\n$/);
+  expect(readFileSync(`${aclfile}.target`, 'latin1')).toMatch(/^user shop off /m);
 });
 
 test('the file does not pin a password that an edit of requirepass replaces', async () => {
@@ -92,12 +114,69 @@ test('the file does not pin a password that an edit of requirepass replaces', as
 });
 
 test.each([
-  ['open the server', ''],
-  ['bring back a revoked password', 'requirepass revoked'],
-])('CONFIG SET requirepass without CONFIG REWRITE does not %s', async (_, settings) => {
-  const { run, loginsAfterCrash } = await start('user default on >old ~* &* +@all\n', settings);
-  await run('AUTH old', 'CONFIG SET requirepass new', 'ACL SETUSER shop');
-  expect(await loginsAfterCrash('default revoked', 'default old', 'default new')).toEqual(['default new']);
+  ['no line', ''],
+  ['a line', 'user default on >old ~* &* +@all\n'],
+])(
+  'with %s for the default user, only CONFIG REWRITE and ACL SAVE store CONFIG SET requirepass',
+  async (_, users) => {
+    for (const [command, valid] of [
+      ['PING', 'old'],
+      ['CONFIG REWRITE', 'new'],
+      ['ACL SAVE', 'new'],
+    ] as const) {
+      const { server, run, loginsAfterCrash } = await start(users, 'requirepass old');
+      await run(
+        'AUTH old',
+        'CONFIG SET requirepass new',
+        'ACL SETUSER shop',
+        'ACL SETUSER default -keys',
+        command,
+      );
+      await server.logged(/Run CONFIG REWRITE to keep the new password/);
+      expect(await loginsAfterCrash('old', 'new')).toEqual([valid]);
+    }
+  },
+);
+
+test('CONFIG REWRITE mends a line that overrides requirepass', async () => {
+  const { run, loginsAfterCrash } = await start('user default on >old ~* &* +@all\n', 'requirepass revoked');
+  await run('AUTH old', 'CONFIG SET requirepass new', 'CONFIG REWRITE');
+  expect(await loginsAfterCrash('revoked', 'old', 'new')).toEqual(['new']);
+});
+
+test('a line that only repeats requirepass gets a stamp at its end, and then follows an edit', async () => {
+  const line = 'user default on >leaked ~* &* +@all (~other +get)';
+  const { config, text, loginsAfterCrash } = await start(`${line}\n${USERS}`, 'requirepass leaked');
+  expect(text().replace(/#(\w{64}) !\1/, 'STAMP')).toBe(`${line} STAMP\n${USERS}`);
+  writeFileSync(config, readFileSync(config, 'latin1').replace('leaked', 'fresh'));
+  expect(await loginsAfterCrash('leaked', 'fresh')).toEqual(['fresh']);
+  expect(text()).toMatch(/^user default on #\w{64} ~/);
+});
+
+test.each([
+  ['two passwords', 'user default on >old >new ~* &* +@all\n'],
+  ['nopass', 'user default on nopass ~* &* +@all\n'],
+])('a line with %s stays as it was written', async (_, line) => {
+  const { run, text } = await start(line, 'requirepass old');
+  await run('AUTH old', 'ACL SETUSER shop', 'ACL DELUSER shop');
+  expect(text()).toBe(line);
+});
+
+test('ACL LOAD does not bring back a replaced password from a file that is not written', async () => {
+  const { server, run } = await start(STAMPED, 'requirepass three\nacl-autosave no');
+  await run('AUTH three', 'ACL LOAD');
+  expect(await (await server.connect()).send('AUTH', 'one')).toMatchObject({
+    message: expect.stringMatching(/^WRONGPASS/),
+  });
+});
+
+test.each([
+  ['one', ['one', 'two']],
+  ['three', ['three']],
+])('the stamp of release 0.10.0 is read with requirepass %s', async (password, valid) => {
+  const { text, loginsAfterCrash } = await start(STAMPED, `requirepass ${password}`);
+  expect(text()).toMatch(/^user default on #.* #(\w{64}) !\1$/m);
+  expect(await loginsAfterCrash('one', 'two', 'three', 'shop secret')).toEqual([...valid, 'shop secret']);
 });
 
 test.each(['yes', 'no'])(
@@ -119,10 +198,10 @@ test("the default user's line stays when requirepass leaves the configuration", 
   expect(await loginsAfterCrash('default any', 'default kept')).toEqual(['default kept']);
 });
 
-test('a change of the password lasts without CONFIG REWRITE', async () => {
+test('without CONFIG REWRITE, a change of the password leaves both valid after a restart', async () => {
   const { run, loginsAfterCrash } = await start('', 'requirepass old');
   await run('AUTH old', 'ACL SETUSER default >new', 'CONFIG SET requirepass new');
-  expect(await loginsAfterCrash('old', 'new')).toEqual(['new']);
+  expect(await loginsAfterCrash('old', 'new')).toEqual(['old', 'new']);
 });
 
 test('a password that returns after CONFIG REWRITE has dropped requirepass is stored', async () => {
@@ -158,15 +237,35 @@ test('the password stays when a configuration without one replaces the rewritten
   await server.logged(/requirepass was removed, but the ACL file keeps the password/);
 });
 
-test('other clients are served within a pipeline of changes', async () => {
-  const { server } = await start('');
+test('a pipeline of changes is written in a few batches', async () => {
+  const { server, run, text } = await start('');
+  const written = () => Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${server.pid}/io`, 'latin1'))![1]);
+  const before = written();
+  await run(...Array.from({ length: 1000 }, (_, i) => `ACL SETUSER user${i}`));
+  expect(text().match(/^user /gm)).toHaveLength(1000);
+  expect(written() - before).toBeLessThan(50 * text().length);
+});
+
+test.each(['ACL LOAD', 'CONFIG SET acl-autosave no'])(
+  'a change is written before %s in its pipeline',
+  async (command) => {
+    const { run, loginsAfterCrash } = await start(USERS);
+    await run('ACL DELUSER former', command);
+    expect(await loginsAfterCrash('former pw', 'shop leaked')).toEqual(['shop leaked']);
+  },
+);
+
+test('a change is written before its reply if a script keeps the server busy', async () => {
+  const { server, text } = await start(USERS, 'busy-reply-threshold 1');
   const [admin, other] = [await server.connect(), await server.connect()];
-  const changes = Array.from({ length: 100 }, (_, i) => ['ACL', 'SETUSER', `user${i}`]);
-  const replies = admin.pipeline(changes);
-  let count = 1;
-  while (count === 1) count = ((await other.send('ACL', 'USERS')) as string[]).length;
-  expect(count).toBeLessThan(changes.length);
-  expect(await replies).toEqual(changes.map(() => 'OK'));
+  const replies = admin.pipeline([
+    ['ACL', 'DELUSER', 'former'],
+    ['EVAL', 'while true do end', 0],
+  ]);
+  await expect.poll(() => other.send('PING')).toMatchObject({ message: expect.stringMatching(/^BUSY/) });
+  expect(text()).not.toContain('former');
+  await other.send('SCRIPT', 'KILL');
+  expect((await replies)[0]).toBe(1);
 });
 
 test('a client that deletes its own user gets the reply', async () => {

@@ -7,6 +7,7 @@ import { afterAll, expect, test } from 'vitest';
 import { AclDeclarations } from '../../../src/acl/declarations.js';
 import { parseAclFile, writeAclFile } from '../../../src/acl/file.js';
 import type { RuleContext } from '../../../src/acl/selector.js';
+import { withStamp } from '../../../src/acl/stamp.js';
 import { CommandTable } from '../../../src/commands/registry.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'kvasir-acl-'));
@@ -31,10 +32,20 @@ test('one user per line; extra whitespace is ignored', () => {
   expect(described('')).toEqual([]);
 });
 
+test('a line that begins with # is a comment', () => {
+  expect(described('# user a on\n \t#\nuser b on')).toEqual(['b on resetchannels -@all']);
+});
+
+test("a stamp does not undo the default user's nopass", () => {
+  expect(described(withStamp('user default on nopass', 'old'))).toEqual([
+    'default on nopass resetchannels -@all',
+  ]);
+});
+
 const UNCHANGED = 'WARNING: ACL errors detected, no change to the previously active ACL rules was performed';
 
 test.each([
-  ['# no comments', `f:1 should start with user keyword followed by the username. ${UNCHANGED}`],
+  ['# a comment\nno user', `f:2 should start with user keyword followed by the username. ${UNCHANGED}`],
   ['user', `f:1 should start with user keyword followed by the username. ${UNCHANGED}`],
   [
     'user a\nuser a\nuser b nope neither',

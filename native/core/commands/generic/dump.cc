@@ -27,7 +27,7 @@ void dump_command(Call& call) {
   if (how == Slicing::kWhole) {
     const bool is_copy = e->is_compressed() || e->is_cold();
     std::string payload;
-    append_dump(call.core, *e, &payload);
+    append_payload(&payload, *e, call.core.settings.rdb_compression, kRdbVersion);
     is_copy ? reply_copy(call, nullptr, payload) : call.reply().bulk(payload);
   } else if (how == Slicing::kSliced) {
     read_in_slices(call, *e, [e, compress = call.core.settings.rdb_compression](Reply& reply) {
@@ -192,10 +192,6 @@ void restore_command(Call& call) {
 }
 
 }  // namespace
-
-void append_dump(const Core& core, const Entry& e, std::string* payload) {
-  append_payload(payload, e, core.settings.rdb_compression, kRdbVersion);
-}
 
 std::string dump_libraries(const Core& core) {
   std::string payload;

@@ -1,4 +1,4 @@
-// The payload of DUMP, as other commands need it.
+// The payload of FUNCTION DUMP, as other commands need it.
 #pragma once
 
 #include <string>
@@ -7,9 +7,6 @@
 #include "state/core.h"
 
 namespace kvasir {
-
-// Appends the payload of an entry's value.
-void append_dump(const Core& core, const Entry& e, std::string* out);
 
 // The payload of FUNCTION DUMP: libraries as in an RDB file, then the same version and checksum.
 std::string dump_libraries(const Core& core);

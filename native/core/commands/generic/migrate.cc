@@ -5,10 +5,11 @@
 #include "base/math/numbers.h"
 #include "commands/cold_keys.h"
 #include "commands/found_value.h"
-#include "commands/generic/dump.h"
 #include "commands/generic/migrate_keys.h"
 #include "commands/handlers.h"
 #include "persist/aof/aof_object.h"
+#include "persist/rdb/dump_payload.h"
+#include "persist/rdb/rdb_file.h"
 #include "state/core.h"
 
 namespace kvasir {
@@ -70,10 +71,11 @@ bool parse_options(const Call& call, Options* o) {
   return true;
 }
 
-void append_restore(const Call& call, const Entry& e, bool replace, std::string* commands) {
-  const Keyspace& ks = call.ks();
+void append_restore(const Core& core, const Entry& e, bool replace, std::string* commands,
+                    BackLength back_length = BackLength::kLong) {
+  const Keyspace& ks = core.keyspace;
   std::string payload;
-  append_dump(call.core, e, &payload);
+  append_payload(&payload, e, core.settings.rdb_compression, kRdbVersion, back_length);
   AofCommands out(commands);
   out.begin(replace ? 5 : 4);
   out.arg(Slice(ks.clustered() ? "RESTORE-ASKING" : "RESTORE"));
@@ -99,7 +101,7 @@ std::unique_ptr<KeyMigration> prepare_migration(const Call& call, const Options&
     const Entry* e = call.ks().lookup_read(call.db(), call.key(i));
     if (e == nullptr) continue;
     migration->keys.push_back(call.arg(i).str());
-    append_restore(call, *e, o.replace, &migration->commands);
+    append_restore(call.core, *e, o.replace, &migration->commands);
   }
   return migration;
 }
@@ -127,7 +129,7 @@ bool add_linked_keys(const Call& call, const Options& o, KeyMigration* migration
       return false;
     }
     // REPLACE is only for the named keys: a tool has compared no others.
-    append_restore(call, *call.db().find(call.ks().ref(key)), false, &migration->commands);
+    append_restore(call.core, *call.db().find(call.ks().ref(key)), false, &migration->commands);
     migration->keys.push_back(std::move(key));
   }
   return true;
@@ -180,6 +182,16 @@ void migrate_command(Call& call) {
 }
 
 }  // namespace
+
+bool append_respelled_restore(Core& core, KeyMigration* migration, size_t index) {
+  Keyspace& ks = core.keyspace;
+  const Entry* e = ks.db(migration->source_db).find(ks.ref(migration->keys[index]));
+  if (e == nullptr || e->type() == Type::kString) return false;
+  // REPLACE is the fifth word of a RESTORE.
+  const bool replace = migration->commands.starts_with("*5");
+  append_restore(core, *e, replace, &migration->commands, BackLength::kShort);
+  return true;
+}
 
 std::vector<Slice> delete_migrated_keys(Keyspace& ks, const KeyMigration& migration) {
   if (migration.copy) return {};

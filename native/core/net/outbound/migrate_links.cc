@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/system/clock.h"
+#include "commands/generic/migrate_keys.h"
 #include "persist/aof/aof_object.h"
 
 namespace kvasir {
@@ -67,7 +68,7 @@ bool MigrateLinks::run() {
       handle_closed_link();
       return migration_ != nullptr;
     }
-    if (migration_->accepted.size() == migration_->keys.size()) {
+    if (has_all_replies()) {
       // The link is reused only if all commands were sent. A target that answered earlier no longer follows
       // the protocol.
       if (stage() == kWhileReading) idle_.push_back(std::move(active_));
@@ -138,16 +139,32 @@ void MigrateLinks::link_line(OutboundLink& link, Slice line) {
   // An unexpected reply closes the link, because a key may be deleted only after a status reply to its
   // RESTORE.
   if (!requested || (type != '+' && type != '-')) return link.close();
-  if (type == '-' && migration_->error.empty()) {
+  if (type == '-' && !resend_if_unreadable(line) && migration_->error.empty()) {
     migration_->error = "ERR Target instance replied with error: " + line.str().substr(1);
   }
   if (attempt_.setup_replies > 0) {
     if (type == '-') return link.close();
     attempt_.setup_replies--;
-  } else {
+  } else if (migration_->accepted.size() < migration_->keys.size()) {
     migration_->accepted.push_back(type == '+');
+  } else {
+    migration_->accepted[attempt_.resent.front()] = type == '+';
+    attempt_.resent.erase(attempt_.resent.begin());
   }
-  if (migration_->accepted.size() < migration_->keys.size()) link.read_line();
+  if (!has_all_replies()) link.read_line();
+}
+
+bool MigrateLinks::resend_if_unreadable(Slice reply) {
+  const size_t index = migration_->accepted.size();
+  const bool is_first_restore = attempt_.setup_replies == 0 && index < migration_->keys.size();
+  if (!is_first_restore || reply.view() != "-ERR Bad data format") return false;
+  if (!append_respelled_restore(core_, migration_, index)) return false;
+  attempt_.resent.push_back(index);
+  return true;
+}
+
+bool MigrateLinks::has_all_replies() const {
+  return migration_->accepted.size() == migration_->keys.size() && attempt_.resent.empty();
 }
 
 void MigrateLinks::handle_closed_link() {

@@ -4,6 +4,7 @@
 //   resolve --> connect --> AUTH and SELECT --> RESTOREs
 //
 // The RESTOREs wait for the replies to AUTH and SELECT, so that no key lands in the wrong database.
+// A value that the target cannot read is sent once more, in the spelling of Valkey 9.1.0 to 9.1.2.
 #pragma once
 
 #include <memory>
@@ -17,9 +18,11 @@
 
 namespace kvasir {
 
+class Core;
+
 class MigrateLinks final : public MigrateTransport, private LinkOwner {
  public:
-  explicit MigrateLinks(Poller* poller) : poller_(poller) {}
+  MigrateLinks(Core* core, Poller* poller) : core_(*core), poller_(poller) {}
   void secure(TransportSource* transports) { transports_ = transports; }
 
   void start(KeyMigration* migration) override;
@@ -45,10 +48,14 @@ class MigrateLinks final : public MigrateTransport, private LinkOwner {
     bool connected = false;
     int setup_replies = 0;  // outstanding, for AUTH and SELECT
     size_t queued = 0;      // bytes of KeyMigration::commands given to the link
+    // The indexes of the keys whose second RESTORE has no reply yet.
+    std::vector<size_t> resent;
   };
 
   void connect();
   bool send_commands();
+  bool resend_if_unreadable(Slice reply);
+  [[nodiscard]] bool has_all_replies() const;
   void handle_closed_link();
   [[nodiscard]] uint64_t deadline_us() const;
   [[nodiscard]] const char* stage() const;
@@ -63,6 +70,7 @@ class MigrateLinks final : public MigrateTransport, private LinkOwner {
   void link_unwritable(OutboundLink&, const std::string&) override {}
   void link_full(OutboundLink&) override {}
 
+  Core& core_;
   Poller* poller_;
   TransportSource* transports_ = nullptr;
   HostLookup lookup_;

@@ -28,9 +28,10 @@ void append_payload_footer(std::string* payload, size_t start, uint16_t version)
   RdbWriter(payload, false).le64(crc64({payload->data() + start, payload->size() - start}));
 }
 
-void append_payload(std::string* payload, const Entry& e, bool compress, uint16_t version) {
+void append_payload(std::string* payload, const Entry& e, bool compress, uint16_t version,
+                    BackLength back_length) {
   const size_t start = payload->size();
-  RdbWriter out(payload, compress);
+  RdbWriter out(payload, compress, nullptr, back_length);
   out.byte(static_cast<uint8_t>(rdb_type_of(e)));
   rdb_save_value(out, e);
   append_payload_footer(payload, start, footer_version(e.type(), version));

@@ -14,7 +14,8 @@ inline constexpr size_t kPayloadFooterBytes = 10;
 
 // Completes the payload that begins at `start`.
 void append_payload_footer(std::string* payload, size_t start, uint16_t version);
-void append_payload(std::string* payload, const Entry& e, bool compress, uint16_t version);
+void append_payload(std::string* payload, const Entry& e, bool compress, uint16_t version,
+                    BackLength back_length = BackLength::kLong);
 // Produces the same bytes piece by piece, through the callback.
 void stream_payload(const Entry& e, bool compress, uint16_t version, const std::function<void(Slice)>& emit);
 // Returns a payload marked with kRdbOldVersion if that version has the value's type, and otherwise with

@@ -37,8 +37,9 @@ class RdbWriter {
  public:
   // compress: rdbcompression; strings are written as LZF if that is shorter. drain: called to empty `out`
   // whenever it reaches kDrainBytes.
-  RdbWriter(std::string* out, bool compress, const std::function<void()>* drain = nullptr)
-      : out_(out), drain_(drain), compress_(compress) {}
+  RdbWriter(std::string* out, bool compress, const std::function<void()>* drain = nullptr,
+            BackLength back_length = BackLength::kLong)
+      : out_(out), drain_(drain), compress_(compress), back_length_(back_length) {}
   // Writes into a sequence of chunks. Compression is left to their consumer.
   RdbWriter(ChunkSink* sink, bool compress, BackLength back_length = BackLength::kLong)
       : out_(&sink->chunk->bytes), sink_(sink), compress_(compress), back_length_(back_length) {}

@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { withoutStamp } from '../../../acl/stamp.js';
 import { fromUtf8, toUtf8 } from '../../../base/bytes.js';
 import { replaceTextFile } from '../../../base/text-file.js';
 import { ToolError } from '../../../client/errors.js';
@@ -83,11 +84,12 @@ export function withPassword(line: string, password: string): string {
   if (userOf(line) !== 'default') return line;
   const rule =
     password === '' ? 'nopass' : `#${createHash('sha256').update(password, 'latin1').digest('hex')}`;
-  const login = splitWords(line)!
+  const own = withoutStamp(line);
+  const login = splitWords(own)!
     .filter((word) => /^([#!<>]|(on|off|nopass|resetpass|reset)$)/i.test(word))
     .join(' ');
   if (login === `on ${rule}` || login === `on >${password}`) return line;
-  return `${line.trimEnd().replace(/ on resetpass \S+$/, '')} on resetpass ${rule}`;
+  return `${own.trimEnd().replace(/ on resetpass \S+$/, '')} on resetpass ${rule}`;
 }
 
 /** Replaces the file atomically if its lines change, and returns them. A missing file starts as NODE_CONFIG. */
