@@ -11,9 +11,11 @@
  * `cached`: the data has a replication position from which a partial sync is possible. That holds after a lost link,
  * a restart or a demotion, until other data is loaded.
  */
+
 import { check } from '../base/check.js';
 import { command } from '../base/request.js';
 import { authCommand, openRdbChannel } from './dual-channel.js';
+import { parseHello } from './hello.js';
 import { FullSyncStep, REPLICATION_ID } from './replica-full-sync.js';
 import type {
   Address,
@@ -35,6 +37,7 @@ export const NOT_A_REPLICA: ReplicaState = {
   phase: 'none',
   cached: false,
   pendingReplies: [],
+  hello: '',
   knowsVersion: true,
   identified: false,
   stage: 'header',
@@ -250,9 +253,11 @@ class Step extends FullSyncStep {
         this.#onPingReply(text);
         break;
       case 'primary-id-length':
-        if (this.env.primaryNode === null) this.#requireStandalone(text);
-        else if (text === '$40') this.readLine();
+        if (text === '$40') this.readLine();
         else this.#primaryIdRefused(text);
+        break;
+      case 'hello':
+        this.#onHelloLine(text);
         break;
       case 'primary-id':
         this.#verifyPrimaryId(text);
@@ -288,8 +293,15 @@ class Step extends FullSyncStep {
     else this.#sendPsync();
   }
 
-  #requireStandalone(replyToMyId: string): void {
-    if (replyToMyId === '$40')
+  /** Every user may send HELLO, whose reply names the server's mode. */
+  #onHelloLine(text: string): void {
+    this.state.hello += `${text}\r\n`;
+    const reply = parseHello(this.state.hello);
+    if (reply === 'incomplete') {
+      this.state.pendingReplies = ['hello'];
+      this.readLine();
+    } else if (reply === 'invalid') this.#rejectPrimary('its reply to HELLO is invalid');
+    else if (reply === 'cluster')
       this.#rejectPrimary("it is a cluster's node, and lacks the keys of the other shards");
     else this.#sendPsync();
   }
@@ -341,8 +353,8 @@ class Step extends FullSyncStep {
       pendingReplies.push('primary-id-length', 'primary-id');
       bytes += command(this.env.primaryNode.idCommand ?? 'CLUSTER', 'MYID');
     } else if (this.env.needsAllKeys) {
-      pendingReplies.push('primary-id-length');
-      bytes += command('CLUSTER', 'MYID');
+      pendingReplies.push('hello');
+      bytes += command('HELLO');
     }
     if (password !== null) {
       pendingReplies.unshift('auth');

@@ -66,6 +66,7 @@ export class LinkStep {
   protected connect(): void {
     this.state.phase = 'connecting';
     this.state.pendingReplies = [];
+    this.state.hello = '';
     this.state.lastInputAt = this.now;
     this.emit({ type: 'connect', channel: 'main', primary: this.state.primary! });
   }

@@ -20,6 +20,8 @@ export type PendingReply =
   /** The two lines of the reply to CLUSTER MYID. */
   | 'primary-id-length'
   | 'primary-id'
+  /** The reply to HELLO, of which `ReplicaState.hello` has the lines so far. */
+  | 'hello'
   | 'psync'
   | 'rdb-client-id'
   | 'main-channel-psync';
@@ -31,6 +33,7 @@ export interface ReplicaState {
   readonly phase: ReplicaPhase;
   readonly cached: boolean;
   readonly pendingReplies: readonly PendingReply[];
+  readonly hello: string;
   /** The primary has REPLCONF VERSION, so it is not Redis. Null: it refuses REPLCONF altogether. */
   readonly knowsVersion: boolean | null;
   /** A sync with this primary has succeeded, so its dialect is known. */

@@ -5,6 +5,7 @@ import { createCluster, createGroup, createServer, type ServerOptions } from 'kv
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../support/kvasir.js';
 import { RespClient } from '../../support/resp-client.js';
+import { ToolProcess } from '../../support/tool-process.js';
 
 const OTHER_ACCOUNT = 65_534;
 const PING = 'PING\\r\\n';
@@ -43,6 +44,25 @@ describe.skipIf(process.getuid!() !== 0)('another account', () => {
         await answerTo(0, http, request, 12),
         await answerTo(OTHER_ACCOUNT, http, request, 12),
       ]).toEqual(['HTTP/1.1 200', 'HTTP/1.1 403']);
+    },
+  );
+
+  /** As in a rootless container, the namespace shows every other account under the server's own ID. */
+  const asNobody = ['unshare', `--map-user=${OTHER_ACCOUNT}`, `--map-group=${OTHER_ACCOUNT}`];
+
+  test.skipIf(spawnSync(asNobody[0]!, [...asNobody.slice(1), 'true']).status !== 0)(
+    'is refused by a server in a user namespace',
+    async () => {
+      const port = await freePort();
+      const program = `const server = require('kvasir').createServer({ port: ${port}, loglevel: 'nothing' });
+      const script = 'exec 3<>/dev/tcp/127.0.0.1/${port}; printf "${PING}" >&3; head -c 5 <&3';
+      server.listen().then(() => {
+        require('net').connect(${port}, '127.0.0.1').on('data', (reply) => {
+          require('child_process').execFile('bash', ['-c', script], (_, out) => console.log('own', String(reply).trim(), out));
+        }).write('${PING}');
+      });`;
+      await new ToolProcess([...asNobody, process.execPath, '-e', program]).printed('own +PONG +PONG');
+      expect(await answerTo(1600, port)).toBe('-DENI');
     },
   );
 

@@ -89,15 +89,21 @@ test('a plain FAILOVER passes over it', async () => {
   await expect.poll(() => standby.replicaState).toBeUndefined();
 });
 
-test("it refuses a cluster's node as its primary", async () => {
-  const node = await startMember();
-  onTestFinished(() => node.server.kill());
-  const logfile = join(temporaryDir(), 'log');
-  const replica = await startEmbedded({
-    replicaof: ['127.0.0.1', node.server.port],
-    logfile,
-    loglevel: 'warning',
-  });
-  await expect.poll(() => readFileSync(logfile, 'utf8')).toContain('lacks the keys of the other shards');
-  await expect(replica.call('GET', 'k')).rejects.toMatchObject({ code: 'MASTERDOWN' });
-});
+test.each(['+@all', '+psync +replconf +ping'])(
+  "it refuses a cluster's node as its primary, as a user with %s",
+  async (rules) => {
+    const node = await startMember();
+    onTestFinished(() => node.server.kill());
+    await node.client.send('ACL', 'SETUSER', 'copy', 'on', '>secret', ...rules.split(' '));
+    const logfile = join(temporaryDir(), 'log');
+    const replica = await startEmbedded({
+      replicaof: ['127.0.0.1', node.server.port],
+      primaryuser: 'copy',
+      primaryauth: 'secret',
+      logfile,
+      loglevel: 'warning',
+    });
+    await expect.poll(() => readFileSync(logfile, 'utf8')).toContain('lacks the keys of the other shards');
+    await expect(replica.call('GET', 'k')).rejects.toMatchObject({ code: 'MASTERDOWN' });
+  },
+);

@@ -1,14 +1,20 @@
 #include "net/sockets/peer_account.h"
 
 #include <arpa/inet.h>
+#include <glob.h>
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <optional>
+#include <span>
+#include <string>
+#include <string_view>
 
 #include "net/sockets/socket.h"
 
@@ -56,6 +62,43 @@ bool has_tcp_diag(int netlink) {
   return reply && reply->header.nlmsg_type == NLMSG_DONE && reply->error == 0;
 }
 
+// Reads the number at this position of a file in /proc.
+std::optional<unsigned> number_in(const char* path, int position) {
+  FILE* const file = fopen(path, "re");
+  if (file == nullptr) return std::nullopt;
+  unsigned number = 0;
+  while (position >= 0 && fscanf(file, "%u", &number) == 1) position--;  // NOLINT(cert-err34-c)
+  fclose(file);
+  return position < 0 ? std::optional(number) : std::nullopt;
+}
+
+// A user namespace shows every account that it does not map under one ID, which may also be a mapped one.
+bool may_stand_for_unmapped_accounts(uid_t uid) {
+  constexpr unsigned kDefaultOverflowId = 65534;
+  static const unsigned overflow_id =
+      number_in("/proc/sys/kernel/overflowuid", 0).value_or(kDefaultOverflowId);
+  // The third number is the length of the first mapped range.
+  return uid == overflow_id && number_in("/proc/self/uid_map", 2) != UINT32_MAX;
+}
+
+bool any_link_leads_to(const char* pattern, std::string_view target) {
+  glob_t links{};
+  glob(pattern, GLOB_NOSORT, nullptr, &links);
+  const bool is_found = std::ranges::any_of(std::span(links.gl_pathv, links.gl_pathc), [&](const char* link) {
+    char text[32];
+    const ssize_t size = readlink(link, text, sizeof text);
+    return size > 0 && target == std::string_view(text, static_cast<size_t>(size));
+  });
+  globfree(&links);
+  return is_found;
+}
+
+// The kernel shows a process's descriptors only to the account that runs it.
+bool is_socket_of_own_account(uint32_t inode) {
+  const std::string target = "socket:[" + std::to_string(inode) + "]";
+  return any_link_leads_to("/proc/self/fd/*", target) || any_link_leads_to("/proc/[0-9]*/fd/*", target);
+}
+
 }  // namespace
 
 PeerAccount account_of_peer(const SocketAddress& peer, const SocketAddress& local) {
@@ -80,8 +123,10 @@ PeerAccount account_of_peer(const SocketAddress& peer, const SocketAddress& loca
   // A closed socket has no inode, and shows root's ID. Without a match, the kernel offers a listener.
   const inet_diag_msg& found = reply->found;
   const bool is_peer = found.idiag_inode != 0 && found.id.idiag_dport == question.id.idiag_dport;
-  const bool is_own = found.idiag_uid == geteuid() || found.idiag_uid == 0;
-  return is_peer && is_own ? PeerAccount::kOwn : PeerAccount::kOther;
+  if (!is_peer || (found.idiag_uid != geteuid() && found.idiag_uid != 0)) return PeerAccount::kOther;
+  const bool is_own =
+      !may_stand_for_unmapped_accounts(found.idiag_uid) || is_socket_of_own_account(found.idiag_inode);
+  return is_own ? PeerAccount::kOwn : PeerAccount::kOther;
 }
 
 }  // namespace kvasir
