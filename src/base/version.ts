@@ -37,9 +37,6 @@ function readJson(name: string): Record<string, unknown> {
 
 const manifest = readJson('package.json');
 
-/** A bundler has copied this code out of the package, away from the native addon. */
-export const IS_RELOCATED = manifest.name !== 'kvasir';
-
 /** Kvasir's own version: package.json's. */
 export const KVASIR_VERSION = String(manifest.version ?? '0.0.0');
 

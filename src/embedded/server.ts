@@ -102,7 +102,7 @@ export class EmbeddedServer extends EventEmitter<{
     const { worker = false, rest = false, ...directives } = checkOptions(options ?? {});
     if (typeof worker !== 'boolean') throw invalidArgument('worker: expected true or false');
     if (typeof rest !== 'boolean') throw invalidArgument('rest: expected true or false');
-    // Fails here, with the remedy, on an unsupported system or inside an application's bundle. Under Bun and Deno, listen() fails.
+    // Fails here, with the remedy, on an unsupported system. Under Bun and Deno, listen() fails.
     if (FOREIGN_RUNTIME === undefined) openAddon();
     this.#inWorker = worker;
     this.#lines = toDirectiveLines(directives);

@@ -6,7 +6,6 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { errorCode } from '../base/errno.js';
 import { packageRoot } from '../base/package-root.js';
-import { IS_RELOCATED } from '../base/version.js';
 
 type Loader = ((dir: string) => unknown) & { resolve(dir: string): string };
 
@@ -95,12 +94,6 @@ export function loadAddon(root = packageRoot): unknown {
     throw new AddonError(
       'Kvasir cannot run with --frozen-intrinsics: Lua needs Error.prepareStackTrace for the positions of errors.',
     );
-  if (IS_RELOCATED) {
-    throw new AddonError(
-      'Kvasir cannot be bundled, because it loads a native addon. Mark "kvasir" as external (esbuild: --external:kvasir, ' +
-        'webpack: externals, Vite: ssr.external, Next.js: serverExternalPackages) and deploy it in node_modules.',
-    );
-  }
   const load = requireLoader();
   let found: string | null = null;
   try {

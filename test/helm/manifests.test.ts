@@ -44,6 +44,17 @@ test.each(['group', 'cluster'])('a section without entries counts as absent in t
   expect(objects(nested)).toBe(objects({ alerts, metrics: { serviceMonitor } }));
 });
 
+/** `helm upgrade --reuse-values` gives the chart the defaults of the installed release as values. */
+test.each([0, 1])('the chart takes the values of the release %i before the latest', (age) => {
+  const git = (...args: string[]) => execFileSync('git', ['-C', CHART, ...args], { encoding: 'utf8' });
+  const releases = git('log', '--format=%H', '-G^version:', '--', 'Chart.yaml').split('\n');
+  const values = parse(git('show', `${releases[age]}:./values.yaml`));
+  for (const mode of ['server', 'group', 'cluster']) {
+    const image = { ...values.image, repository: 'kvasir' };
+    expect(rendered({ ...values, image, mode }, 'StatefulSet')).toBeDefined();
+  }
+});
+
 test('parameters are written as the server reads them', () => {
   const config = {
     appendonly: false,

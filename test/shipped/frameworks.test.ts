@@ -1,4 +1,4 @@
-/** The package in Next.js, Bun and Deno, as npm has them. */
+/** The package in Next.js, Rollup, Bun and Deno, as npm has them. */
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
@@ -11,7 +11,8 @@ import { QUIET_INSTALL, run } from './programs.js';
 const project = join(packageRoot, 'build-ci/tools/frameworks');
 const BUN = `@oven/bun-linux-${process.arch === 'x64' ? 'x64' : 'aarch64'}`;
 const DENO = `@deno/linux-${process.arch}-glibc`;
-const TOOLS = { next: '16', react: '19', 'react-dom': '19', [BUN]: '1', [DENO]: '2' };
+const ROLLUP = { rollup: '*', '@rollup/plugin-commonjs': '*', '@rollup/plugin-node-resolve': '*' };
+const TOOLS = { ...ROLLUP, next: '16', react: '19', 'react-dom': '19', [BUN]: '1', [DENO]: '2' };
 const ENV = {
   ...process.env,
   NODE_ENV: 'production',
@@ -79,6 +80,30 @@ test.each([
     expect(await run(project, [...command, file], ENV)).toContain(
       `ERR_KVASIR_ADDON The Kvasir server needs Node.js: ${name}`,
     );
+});
+
+test('a bundle of Rollup is told the remedy', async () => {
+  installKvasir(PREBUILT);
+  write(
+    'start.mjs',
+    `import { createServer } from 'kvasir'; try { createServer(); } catch ({ message }) { console.log(message); }`,
+  );
+  const plugins = ['--plugin', 'node-resolve={exportConditions:["node"]}', '--plugin', 'commonjs'];
+  await run(
+    project,
+    [
+      'node_modules/.bin/rollup',
+      'start.mjs',
+      '--silent',
+      '--dir',
+      'app',
+      '--entryFileNames',
+      'start.mjs',
+      ...plugins,
+    ],
+    ENV,
+  );
+  expect(await run(project, [process.execPath, 'app/start.mjs'], ENV)).toContain('Kvasir cannot be bundled');
 });
 
 test.each([
