@@ -210,7 +210,9 @@ export function accessOf(
   // are empty.
   const user = options.user || undefined;
   const password =
-    options.password === undefined ? variables.map(readSecret).find(Boolean) : fromUtf8(options.password);
+    options.password === undefined
+      ? variables.map((name) => readSecret(name, console.error)).find(Boolean)
+      : fromUtf8(options.password);
   if (user !== undefined && password === undefined)
     throw new ToolError(
       `--${prefix}user needs --${prefix}password${side && variables[0] ? ` or ${variables[0]}` : ''}`,

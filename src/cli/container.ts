@@ -4,6 +4,7 @@ import { constants, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { fromUtf8 } from '../base/bytes.js';
+import type { Log } from '../base/log.js';
 import { ToolError } from '../client/errors.js';
 import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
@@ -54,8 +55,8 @@ export function inContainer(start: ServerStart): ServerStart {
     options: `daemonize no\n${start.options}`,
     complete: (setup) => {
       warnOfIgnoredVariables(process.env, setup.log);
-      applyPassword(setup, secretOf('KVASIR_PASSWORD'), start.options.split('\n'));
-      applyBusPassword(setup.config, secretOf('KVASIR_BUS_PASSWORD'));
+      applyPassword(setup, secretOf('KVASIR_PASSWORD', setup.log), start.options.split('\n'));
+      applyBusPassword(setup.config, secretOf('KVASIR_BUS_PASSWORD', setup.log));
       deriveHttpBind(setup.config);
       requireUsableVolume(setup.config);
       requireAccess(setup);
@@ -64,9 +65,9 @@ export function inContainer(start: ServerStart): ServerStart {
 }
 
 /** Latin1 bytes; empty if it is not set. */
-function secretOf(name: string): string {
+function secretOf(name: string, log: Log): string {
   try {
-    return readSecret(name) ?? '';
+    return readSecret(name, (text) => log.warning(text)) ?? '';
   } catch (error) {
     throw error instanceof ToolError ? new ConfigError(fromUtf8(error.message)) : error;
   }

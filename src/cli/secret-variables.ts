@@ -5,7 +5,7 @@ import { readTextFile } from '../base/text-file.js';
 import { ToolError } from '../client/errors.js';
 
 /** Latin1 bytes; undefined if it is unset or empty. @throws ToolError */
-export function readSecret(name: string): string | undefined {
+export function readSecret(name: string, warn: (text: string) => void): string | undefined {
   const value = process.env[name] || undefined;
   const file = name.startsWith('KVASIR_') ? process.env[`${name}_FILE`] : undefined;
   // Node has replaced the bytes that are not UTF-8, so many passwords would have become the same.
@@ -21,5 +21,9 @@ export function readSecret(name: string): string | undefined {
   }
   if (trimBytes(secret, ' \t') === '' || /[\r\n]/.test(secret))
     throw new ToolError(`${file}, which ${name}_FILE names, must have one line with the password.`);
+  if (trimBytes(secret, ' \t') !== secret)
+    warn(
+      `WARNING: The line in ${file}, which ${name}_FILE names, begins or ends with a space or tab. That is part of the password.`,
+    );
   return secret;
 }

@@ -61,6 +61,9 @@ export interface Outcome {
 export class Transfer {
   #phase: Phase = 'checked';
   #deletions: Deletions | null = null;
+  #writer: Writer | null = null;
+  /** Every key of the source was written, which may not be verified yet. */
+  #isCopied = false;
   #replication: Replication | null = null;
   #evictionGuards: (EvictionGuard | null)[] = [];
 
@@ -132,7 +135,20 @@ export class Transfer {
       isVerified,
       targetWasEmpty: this.facts.targetWasEmpty,
     });
-    return [advice, this.#deletions?.describe(isVerified), this.#copy?.advice].filter(Boolean).join('\n');
+    return [advice, this.#deletions?.describe(isVerified), this.#copy?.advice, this.#describeImported()]
+      .filter(Boolean)
+      .join('\n');
+  }
+
+  /** A server that was the source may be gone with its data. The user must then decide whether to keep the target. */
+  #describeImported(): string | null {
+    if (this.source.server === null || this.#phase === 'flushing') return null;
+    const { copied } = this.#writer!;
+    if (!this.#isCopied)
+      return `The target holds only a part of the source: about ${copied} of ${counted(this.plan.keys, 'key')}.`;
+    const copy = `${this.#phase === 'verified' ? 'a verified' : 'an unverified'} copy of ${counted(copied, 'key')}`;
+    const changes = counted(this.#replication?.changes ?? 0, 'later change');
+    return `The target holds ${copy}, and ${changes}. It lacks any further write to the source.`;
   }
 
   get #copy(): UndoCopy | null {
@@ -159,9 +175,11 @@ export class Transfer {
       isFollowing: replication !== null,
       report,
     });
+    this.#writer = writer;
     await this.#prepare(writer, stop);
     const before = await readActivity(target);
     await Promise.race([this.#write(writer), failure()]);
+    this.#isCopied = true;
     const isVerified = await Promise.race([this.#verify(writer, before), failure()]);
     const evicted = (await countEvictions(source.server)) - this.facts.evictionsAtStart.source;
     if (evicted > 0)

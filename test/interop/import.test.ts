@@ -4,7 +4,14 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { compareStates } from '../../src/transfer/server/key-state.js';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
-import { addressOf, expectEqualData, run, runImport, startFollowing } from '../support/moving.js';
+import {
+  addressOf,
+  expectEqualData,
+  run,
+  runImport,
+  startFollowing,
+  startServer,
+} from '../support/moving.js';
 import { findRedisServer, startRedis } from '../support/redis.js';
 import { KINDS, keyCommands } from '../support/redis-dataset.js';
 import { infoField } from '../support/replication.js';
@@ -113,6 +120,20 @@ describe.skipIf(findRedisServer() === undefined)('kvasir import', () => {
     await run(target, 'CLIENT KILL TYPE normal');
     expect(await tool.ended).toEqual({ code: 1, output: expect.stringContaining('may no longer equal') });
     expect(await target.send('CONFIG', 'GET', 'import-mode')).toEqual(['import-mode', 'no']);
+  });
+
+  test('ends with what the target holds if the source dies', async () => {
+    const dying = await startServer('Redis');
+    await run(dying.client, 'MSET a 1 b 2');
+    const tool = await startFollowing(dying.address, to);
+    await run(dying.client, 'SET c 3');
+    await expect.poll(() => target.send('EXISTS', 'c')).toBe(1);
+    await dying.client.send('SHUTDOWN', 'NOSAVE', 'NOW').catch(() => {});
+    const { code, output } = await tool.ended;
+    expect([code, output.trimEnd().split('\n').at(-1)]).toEqual([
+      1,
+      'The target holds a verified copy of 2 keys, and 1 later change. It lacks any further write to the source.',
+    ]);
   });
 
   test('copies by SCAN as a read-only user without PSYNC', async () => {

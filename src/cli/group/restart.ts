@@ -92,6 +92,11 @@ function readNumbers(endpoints: readonly Endpoint[], name: string): Promise<numb
 /** @throws ToolError unless every node sees the same primary, and all nodes up, and in sync or on probation */
 async function healthyMembers(seed: Endpoint): ReturnType<typeof readMembers> {
   const members = await readMembers(seed);
+  const down = members.group.nodes.find(({ health }) => health !== 'up');
+  if (down !== undefined)
+    throw new ToolError(
+      `The group is not healthy: ${formatAddress(down)} is down. If that node is gone for good, remove it with GROUP FORGET ${down.id}.`,
+    );
   for (const endpoint of members.endpoints.values()) {
     const seen = await readGroup(endpoint);
     const nodes = seen.nodes.map((node) => (node.isOnProbation ? { ...node, inSync: true } : node));

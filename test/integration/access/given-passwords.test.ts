@@ -128,6 +128,20 @@ test.each([
   ]);
 });
 
+test.each(['secret \n', '\tsecret'])(
+  'the spaces of %j in a password file count, with a warning',
+  async (text) => {
+    const env = { KVASIR_PASSWORD_FILE: fileWith(text) };
+    const { port, server } = await container(env);
+    await server.printed('begins or ends with a space or tab');
+    await server.printed('Ready to accept connections');
+    expect(await new ToolProcess([...KVASIR, 'cli', '-p', port, 'ping'], env).exited).toMatchObject({
+      stdout: 'PONG\n',
+      stderr: expect.stringContaining('begins or ends with a space or tab'),
+    });
+  },
+);
+
 test('KVASIR_PASSWORD_FILE that is not UTF-8 gives its bytes', async () => {
   const secret = Buffer.from('pässwörd', 'latin1');
   const env = { KVASIR_PASSWORD_FILE: fileWith(Buffer.concat([secret, Buffer.from('\r\n')])) };

@@ -33,7 +33,9 @@ test('no node is touched after a failure', async () => {
   await replica.client.send('ACL', 'SETUSER', 'default', '-cluster|failover');
   expect(await restart(1, 'true', '--yes', '--nodes', primary.id)).toContain('NOPERM');
   expect(await restart(1, 'kill {pid}', '--yes', '--wait', 1)).toMatch(/Timed out.*\nStopped at/);
-  expect(await restart(1, 'true', '--yes', '--wait', 1)).toContain('Nothing was restarted');
+  expect(await restart(1, 'true', '--yes', '--wait', 1)).toMatch(
+    new RegExp(`Nothing was restarted.*"kvasir cluster del-node \\S+ ${replica.id}"`),
+  );
   expect(readFileSync(log, 'utf8')).toBe(`${replica.server.port}\n`.repeat(4));
   expect(await infoField(primary.client, 'role')).toBe('master');
 });

@@ -38,6 +38,7 @@ test.skipIf(SANITIZED)('refuses growth, and still saves, deletes and restarts', 
   const { server, client } = await start(dir);
   const keys = await fill(client);
   expect(keys * VALUE.length).toBeGreaterThan(LIMIT / 5);
+  await server.logged(/Refusing writes that need memory, because the container or cgroup is near its limit/);
   const script = ['EVAL', "return server.call('SET', 'k', ARGV[1])", 0, VALUE.repeat(10)];
   const replies = await client.pipeline([
     script,
@@ -52,6 +53,7 @@ test.skipIf(SANITIZED)('refuses growth, and still saves, deletes and restarts', 
   expect(await client.send('DEL', ...Array.from({ length: keys >> 1 }, (_, i) => 2 * i))).toBe(keys >> 1);
   await expect.poll(() => client.send('SET', 0, VALUE)).toBe('OK');
   await server.kill('SIGTERM');
+  expect(server.log.match(/Refusing writes/g)!.length).toBeLessThan(5);
   const smaller = await start(dir, LIMIT / 2);
   expect(await smaller.client.send('DBSIZE')).toBe(keys - (keys >> 1) + 1);
 });

@@ -12,6 +12,18 @@ constexpr uint64_t kGuardMeasurementLastsUs = 100'000;
 constexpr size_t kLimitPerSaveReserve = 10;
 // The spare memory is also that of the machine, which may be busy however large the container is.
 constexpr size_t kMaxSaveReserve = size_t{512} << 20;
+constexpr uint64_t kFullWarningPeriodUs = 60'000'000;
+
+// The servers of a thread share a container, and so one warning.
+void warn_of_full_container(Core& core) {
+  thread_local uint64_t due_us = 0;
+  if (core.mono_us < due_us) return;
+  due_us = core.mono_us + kFullWarningPeriodUs;
+  core.log(LogLevel::kWarning,
+           "WARNING: Refusing writes that need memory, because the container or cgroup is near its limit of "
+           "%d MB. Delete keys, raise the limit, or set maxmemory and an eviction policy.",
+           static_cast<int>(core.settings.system_memory >> 20));
+}
 }  // namespace
 
 bool ContainerGuard::is_full() {
@@ -20,7 +32,9 @@ bool ContainerGuard::is_full() {
   // In a small container, the margin for the program's code leaves nothing to spare from the start.
   if (used < kMinWorkingMemory) return false;
   if (used >= max_used_ || core_.mono_us >= valid_until_us_) measure(used);
-  return used >= max_used_;
+  if (used < max_used_) return false;
+  warn_of_full_container(core_);
+  return true;
 }
 
 void ContainerGuard::measure(size_t used) {

@@ -41,7 +41,10 @@ export async function runRestart(context: Context, seed: Address, options: Resta
   try {
     const health = new HealthCheck();
     const problem = await watcher.until(
-      async (view) => (await health.problem(view)) ?? noMigration(view),
+      async (view) => {
+        const unhealthy = await health.problem(view);
+        return unhealthy === null ? noMigration(view) : unhealthy + removalAdvice(view);
+      },
       Math.min(SETTLE_MS, context.waitMs),
     );
     if (problem !== null) throw new ToolError(`Nothing was restarted: ${problem}.`);
@@ -55,6 +58,12 @@ export async function runRestart(context: Context, seed: Address, options: Resta
   } finally {
     watcher.view.close();
   }
+}
+
+/** A replacement at another address is a new node, and the cluster keeps listing the one that it has replaced. */
+function removalAdvice({ absent: [absent], members: [seed] }: ClusterView): string {
+  if (absent === undefined) return '';
+  return `. If that node is gone for good, remove it with "kvasir cluster del-node ${seed!.name} ${absent.id}"`;
 }
 
 /** A failover or restart would make a running migration fail. */
