@@ -40,13 +40,14 @@ const nodesConf = ({ server }: Member) => readFileSync(join(server.directory, 'n
 /** Returns the log of a start on this nodes.conf and the keys of these passwords, once it serves or has ended. */
 async function tryStart(text: string, options: string[], stored?: string[]): Promise<string> {
   const directory = temporaryDirectory();
+  const busPort = await freePort();
   if (stored)
     writeFileSync(
       join(directory, 'nodes.conf.keys'),
-      `kvasir-bus-keys 1\n${stored.map(keyFor).join('\n')}\n`,
+      `kvasir-bus-keys 2 ${busPort} 127.0.0.1\n${stored.map(keyFor).join('\n')}\n`,
     );
   writeFileSync(join(directory, 'nodes.conf'), text, 'latin1');
-  const node = await KvasirProcess.launch(directory, [...memberOptions(await freePort()), ...options]);
+  const node = await KvasirProcess.launch(directory, [...memberOptions(busPort), ...options]);
   await node.ready().catch(() => {});
   await node.kill();
   return node.log;
