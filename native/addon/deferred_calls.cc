@@ -37,6 +37,7 @@ struct TextKeeper {
   void operator()(SlotClientClosingEvent& e) const { keep(e.reason); }
   void operator()(LoadedEvent& /*e*/) const {}
   void operator()(ExportDrainedEvent& /*e*/) const {}
+  void operator()(FlushedEvent& /*e*/) const {}
   template <class Small>
   void operator()(Small& /*e*/) const {
     static_assert(sizeof(Small) < sizeof(Slice), "an event that may hold a Slice needs its own overload");

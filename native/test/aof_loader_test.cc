@@ -102,7 +102,7 @@ class Server {
 
   bool has(const std::string& key) {
     Keyspace& ks = engine.core.keyspace;
-    return static_cast<bool>(ks.db(0).find(ks.ref(key)));
+    return static_cast<bool>(ks.db(0).find(ks.ref(0, key)));
   }
   Sha1::Digest digest() { return digest_dataset(engine.core.keyspace); }
 

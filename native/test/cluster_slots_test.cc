@@ -18,7 +18,7 @@ namespace {
 constexpr const char* kTag = "{t}";
 
 std::string key_of(int i) { return kTag + std::to_string(i); }
-int slot_of_tag() { return static_cast<int>(key_slot(std::string(kTag))); }
+int slot_of_tag() { return static_cast<int>(hash_slot(std::string(kTag))); }
 
 struct Told : NoHooks {
   void emit(const Event& event) override { events.push_back(event); }
@@ -39,9 +39,9 @@ struct Node {
   void fill(int n) {
     for (int i = 0; i < n; i++) {
       const std::string key = key_of(i);
-      put_key(ks, ks.db(i % 2), ks.ref(key), Entry::make_string(key, "v"));
+      put_key(ks, ks.db(i % 2), ks.ref(i % 2, key), Entry::make_string(key, "v"));
       const std::string other = "other" + std::to_string(i);
-      put_key(ks, ks.db(0), ks.ref(other), Entry::make_string(other, "v"));
+      put_key(ks, ks.db(0), ks.ref(0, other), Entry::make_string(other, "v"));
     }
   }
   size_t seen(Database& db) {
@@ -127,14 +127,14 @@ TEST(hidden_slots_are_there_for_who_names_them) {
   CHECK_EQ(node.seen(node.ks.db(1)), 0U);
   CHECK_EQ(node.seen(node.ks.db(0)), 100U);
   CHECK_EQ(node.ks.keys_in_slot(node.slot), 100U);
-  CHECK(node.ks.lookup_read(node.ks.db(1), node.ks.ref(key_of(1))) != nullptr);
+  CHECK(node.ks.lookup_read(node.ks.db(1), node.ks.ref(1, key_of(1))) != nullptr);
   Rng rng;
   CHECK(node.ks.random_entry(node.ks.db(1), rng) == nullptr);
   // What comes and goes meanwhile is hidden as well.
-  CHECK(remove_key(node.ks, node.ks.db(1), node.ks.ref(key_of(1))));
+  CHECK(remove_key(node.ks, node.ks.db(1), node.ks.ref(1, key_of(1))));
   const std::string more = key_of(1001);
-  put_key(node.ks, node.ks.db(1), node.ks.ref(more), Entry::make_string(more, "v"));
-  set_key_expire(node.ks, node.ks.db(1), node.ks.ref(more), 1LL << 50);
+  put_key(node.ks, node.ks.db(1), node.ks.ref(1, more), Entry::make_string(more, "v"));
+  set_key_expire(node.ks, node.ks.db(1), node.ks.ref(1, more), 1LL << 50);
   CHECK_EQ(node.ks.db(1).size(), 0U);
   CHECK_EQ(node.ks.db(1).expires_size(), 0U);
   for (int i = 0; i < 2; i++) node.ks.db(i).hide(node.slot, false);
@@ -152,7 +152,7 @@ TEST(fields_of_hidden_slots_wait_for_their_owner) {
   Collection c = hash_make_big(1);
   hash_set(&c, node.engine.core.settings.encodings, "f", {Slice("v")}, 1500, false, {});
   const std::string key = key_of(0);
-  put_key(ks, db, ks.ref(key), Entry::make_collection(key, Type::kHash, c));
+  put_key(ks, db, ks.ref(db, key), Entry::make_collection(key, Type::kHash, c));
   db.hide(node.slot, true);
   const auto expire = [&] {
     size_t n = 0;
@@ -207,11 +207,11 @@ TEST(an_export_is_what_there_is_and_then_what_changes) {
   Node& node = exported.node;
   // A change before the first slice: the old value goes first, the change does not wait for the others.
   const std::string key = key_of(0);
-  Entry* e = raw_entry(node.ks, node.ks.db(0), node.ks.ref(key));
+  Entry* e = raw_entry(node.ks, node.ks.db(0), node.ks.ref(0, key));
   CHECK(e != nullptr);
   exported.change("new");
   const Slice elsewhere[] = {"SET", "other0", "new"};
-  exported.exports.changed(0, static_cast<int>(key_slot(Slice("other0"))), elsewhere);
+  exported.exports.changed(0, static_cast<int>(hash_slot(Slice("other0"))), elsewhere);
   while (exported.exports.run()) {
   }
   const std::string all = exported.target.taken();

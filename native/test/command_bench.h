@@ -114,7 +114,7 @@ class CommandBench {
     if (!shown.empty()) shown.pop_back();
     return shown;
   }
-  const Entry* entry(const char* key) { return core.keyspace.db(0).find(core.keyspace.ref(key)); }
+  const Entry* entry(const char* key) { return core.keyspace.db(0).find(core.keyspace.ref(0, key)); }
   std::string encoding(const char* key) { return encoding_name(entry(key)->encoding()); }
 
   RecordedSignals signals;

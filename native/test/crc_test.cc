@@ -52,15 +52,15 @@ TEST(crc_against_bitwise) {
 }
 
 TEST(key_slots) {
-  CHECK_EQ(key_slot("foo"), 12182u);
-  CHECK_EQ(key_slot("somekey"), 11058u);
-  CHECK_EQ(key_slot("{foo}bar"), 12182u);
-  CHECK_EQ(key_slot("x{foo}{bar}"), 12182u);
-  CHECK_EQ(key_slot("foo{}{bar}"), crc16("foo{}{bar}") % 16384u);
-  CHECK_EQ(key_slot("foo{{bar}}"), key_slot("{bar"));
-  CHECK_EQ(key_slot("foo{bar"), crc16("foo{bar") % 16384u);
-  CHECK_EQ(key_slot("foo{"), crc16("foo{") % 16384u);
-  CHECK_EQ(key_slot(""), 0u);
+  CHECK_EQ(hash_slot("foo"), 12182u);
+  CHECK_EQ(hash_slot("somekey"), 11058u);
+  CHECK_EQ(hash_slot("{foo}bar"), 12182u);
+  CHECK_EQ(hash_slot("x{foo}{bar}"), 12182u);
+  CHECK_EQ(hash_slot("foo{}{bar}"), crc16("foo{}{bar}") % 16384u);
+  CHECK_EQ(hash_slot("foo{{bar}}"), hash_slot("{bar"));
+  CHECK_EQ(hash_slot("foo{bar"), crc16("foo{bar") % 16384u);
+  CHECK_EQ(hash_slot("foo{"), crc16("foo{") % 16384u);
+  CHECK_EQ(hash_slot(""), 0u);
 }
 
 TEST_MAIN()

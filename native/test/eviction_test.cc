@@ -19,7 +19,7 @@ struct Fixture {
   }
   Entry* add(int db, const std::string& key, int64_t deadline = kNoExpiry) {
     Entry* e = Entry::make_string(key, "v", deadline);
-    put_key(ks, ks.db(db), ks.ref(key), e);
+    put_key(ks, ks.db(db), ks.ref(db, key), e);
     return e;
   }
   // Evicts up to n keys; returns their names, the first evicted first.

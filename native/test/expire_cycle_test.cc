@@ -31,7 +31,7 @@ struct Fixture {
     g_per_reading = 0;
   }
   void add(int db, const std::string& key, int64_t ttl_ms) {
-    put_key(ks, ks.db(db), ks.ref(key),
+    put_key(ks, ks.db(db), ks.ref(db, key),
             Entry::make_string(key, "value", ttl_ms == 0 ? kNoExpiry : ks.now_ms + ttl_ms));
   }
   void fill(int db, int n, int64_t ttl_ms, const std::string& prefix = "k") {
@@ -243,7 +243,7 @@ TEST(keys_of_a_writable_replica) {
   for (int i = 0; i < 10; i++) expiry.run();
   CHECK_EQ(f.ks.db(0).size(), 11U);
   CHECK_EQ(f.ks.replica_keys.size(), 1U);
-  set_key_expire(f.ks, f.ks.db(0), f.ks.ref("own-later"), kNoExpiry);
+  set_key_expire(f.ks, f.ks.db(0), f.ks.ref(0, "own-later"), kNoExpiry);
   expiry.run();
   CHECK_EQ(f.ks.replica_keys.size(), 0U);
 }

@@ -274,7 +274,7 @@ TEST(the_database_knows_its_dated_hashes) {
   for (int step = 0; step < 20000; step++) {
     const std::string key = name();
     const std::string field = "f" + std::to_string(rng.below(6));
-    const KeyRef k = ks.ref(key);
+    const KeyRef k = ks.ref(0, key);
     Entry* const slot = raw_entry(ks, db, k);
     switch (rng.below(12)) {
       case 0:
@@ -298,11 +298,11 @@ TEST(the_database_knows_its_dated_hashes) {
       case 6: {  // RENAME
         const std::string to = name();
         if (!slot || to == key) break;
-        remove_key(ks, db, ks.ref(to));
+        remove_key(ks, db, ks.ref(db, to));
         Entry* shell = take_key(ks, db, k);
         Entry* e = shell->rebuild(to, shell->expire_ms());
         Entry::free_shell(shell);
-        put_key(ks, db, ks.ref(to), e);
+        put_key(ks, db, ks.ref(db, to), e);
         break;
       }
       case 7:

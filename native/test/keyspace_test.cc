@@ -24,10 +24,10 @@ struct Listener final : Signals {
 struct Fixture {
   explicit Fixture(bool clustered = false) : ks(4, clustered, &signals) { ks.now_ms = 1000; }
   void add(const std::string& key, int64_t deadline = kNoExpiry) {
-    put_key(ks, db, ks.ref(key), Entry::make_string(key, "v", deadline));
+    put_key(ks, db, ks.ref(db, key), Entry::make_string(key, "v", deadline));
   }
-  bool reads(const std::string& key) { return ks.lookup_read(db, ks.ref(key)) != nullptr; }
-  bool writes(const std::string& key) { return KeyWriter(ks, db, ks.ref(key)).exists(); }
+  bool reads(const std::string& key) { return ks.lookup_read(db, ks.ref(db, key)) != nullptr; }
+  bool writes(const std::string& key) { return KeyWriter(ks, db, ks.ref(db, key)).exists(); }
   Listener signals;
   Keyspace ks;
   Database& db = ks.db(0);
@@ -89,10 +89,10 @@ TEST(who_deletes_a_due_key) {
     f.ks.expire_paused = true;
     f.add("k", 999);
     CHECK(!f.reads("k"));
-    CHECK(f.ks.expire_if_due(f.db, f.ks.ref("k"), *f.db.find(f.ks.ref("k"))) == Expiry::kHidden);
+    CHECK(f.ks.expire_if_due(f.db, f.ks.ref(f.db, "k"), *f.db.find(f.ks.ref(f.db, "k"))) == Expiry::kHidden);
     CHECK_EQ(f.db.size(), 1U);
     f.ks.expire_paused = false;
-    CHECK(f.ks.lookup_read(f.db, f.ks.ref("k"), Keyspace::kNoExpire) == nullptr);
+    CHECK(f.ks.lookup_read(f.db, f.ks.ref(f.db, "k"), Keyspace::kNoExpire) == nullptr);
     CHECK_EQ(f.db.size(), 1U);
   }
   {
@@ -133,7 +133,7 @@ TEST(scan_keeps_its_promise_through_growth_and_shrinking) {
         if (n < 4000) {
           f.add(key);
         } else if (n < 8000) {
-          remove_key(f.ks, f.db, f.ks.ref(key));
+          remove_key(f.ks, f.db, f.ks.ref(f.db, key));
         }
       }
     } while (cursor != 0);
@@ -148,13 +148,13 @@ TEST(scan_of_slots) {
   CHECK_EQ(scan_all(f.db, 0, Database::kSlots - 1, &steps).size(), 300U);
   // Empty slots cost no steps (nor does the first, unless it has keys).
   CHECK(steps < 100);
-  const int slot = static_cast<int>(key_slot("{tag1}"));
+  const int slot = static_cast<int>(hash_slot("{tag1}"));
   CHECK_EQ(scan_all(f.db, slot, slot).size(), 100U);
   // A cursor beyond the range is at its end.
   CHECK_EQ(f.db.scan(KeyIndex::kAll, static_cast<uint64_t>(slot) + 1, slot, slot, false, [](const Entry*) {}),
            0U);
   for (int i = 0; i < 300; i++) {
-    remove_key(f.ks, f.db, f.ks.ref("k" + std::to_string(i) + "{tag" + std::to_string(i % 3) + "}"));
+    remove_key(f.ks, f.db, f.ks.ref(f.db, "k" + std::to_string(i) + "{tag" + std::to_string(i % 3) + "}"));
   }
   CHECK_EQ(f.db.next_slot(KeyIndex::kAll, 0), -1);
 }
@@ -163,14 +163,14 @@ TEST(take_and_swap_and_flush) {
   Fixture f;
   f.add("a", 5000);
   f.add("b");
-  const KeyRef a = f.ks.ref("a");
+  const KeyRef a = f.ks.ref(0, "a");
   Entry* e = take_key(f.ks, f.db, a);
   CHECK_EQ(f.db.expires_size(), 0U);
   put_key(f.ks, f.ks.db(1), a, e);
   CHECK_EQ(f.ks.db(1).expires_size(), 1U);
   f.ks.swap(0, 1);
   CHECK_EQ(f.db.expires_size(), 1U);
-  CHECK(f.ks.db(1).find(f.ks.ref("b")));
+  CHECK(f.ks.db(1).find(f.ks.ref(1, "b")));
   const LazyfreeStats before = lazyfree_stats();
   CHECK_EQ(f.ks.flush(-1, true), 2U);
   background_drain();
@@ -214,10 +214,10 @@ TEST(digest_is_valkeys) {
   Fixture f;
   CHECK_EQ(hex(digest_dataset(f.ks)), std::string(40, '0'));
   f.add("a");
-  put_key(f.ks, f.ks.db(1), f.ks.ref("n"), Entry::make_int("n", 12345, 99999));
+  put_key(f.ks, f.ks.db(1), f.ks.ref(1, "n"), Entry::make_int("n", 12345, 99999));
   CHECK_EQ(hex(digest_dataset(f.ks)), std::string("7bbbbac18ecab02935387339f887d21d86292faa"));
   Sha1::Digest one{};
-  digest_entry(&one, *f.db.find(f.ks.ref("a")));
+  digest_entry(&one, *f.db.find(f.ks.ref(f.db, "a")));
   CHECK_EQ(hex(one), std::string("d79ee9fe5d5ad902d7f6620efc3b07b75ddd742f"));
 }
 
@@ -264,7 +264,7 @@ TEST(table_usage_equals_the_sum_over_the_dicts) {
         if (i < 4000) {
           f.add(key(i), i % 2 == 0 ? 5000 : kNoExpiry);
         } else {
-          remove_key(f.ks, f.db, f.ks.ref(key(i - 4000)));
+          remove_key(f.ks, f.db, f.ks.ref(f.db, key(i - 4000)));
         }
         if (!clustered || i % 150 == 0) check_table_usage(f.db);
       }
@@ -285,7 +285,7 @@ TEST(what_a_growing_table_leaves_behind_holds_no_memory) {
   constexpr size_t kKeys = 500000;
   for (size_t i = 0; i < kKeys; i++) {
     snprintf(key, sizeof key, "key:%012zu", i);
-    put_key(f.ks, f.db, f.ks.ref(key), Entry::make_string(key, "a value of 16 by"));
+    put_key(f.ks, f.db, f.ks.ref(f.db, key), Entry::make_string(key, "a value of 16 by"));
   }
   CHECK(!f.db.slot(0)->keys.rehashing());
   const MemStats now = mem_stats();

@@ -206,8 +206,8 @@ TEST(tracking) {
   for (int i = 0; i < 1000; i++) names.push_back("key" + std::to_string(i));
   for (const std::string& n : names) {
     const Slice argv[] = {"get", n};
-    t.remember(*c, get, argv);
-    t.remember(*c, get, argv);
+    t.remember(*c, 0, get, argv);
+    t.remember(*c, 0, get, argv);
   }
   CHECK_EQ(t.keys(), size_t{1000});
   CHECK_EQ(t.items(), size_t{1000});
@@ -223,14 +223,14 @@ TEST(tracking) {
   for (size_t at = 0; (at = all.find("invalidate", at)) != std::string::npos; at++) told++;
   CHECK_EQ(told, size_t{100});
   const Slice again[] = {"get", "key1"};
-  t.remember(*c, get, again);
+  t.remember(*c, 0, get, again);
   t.disable(c);
   // It may come back.
   CHECK(ks.observers.any(kObserveChanges));
   t.enable(c, {}, {});
   t.key_modified("key1", nullptr);
   CHECK(!r.read(c).empty());
-  t.remember(*c, get, again);
+  t.remember(*c, 0, get, again);
   t.forget(c);
   CHECK(!ks.observers.any(kObserveChanges));
   CHECK_EQ(t.keys(), size_t{0});

@@ -48,7 +48,7 @@ class Data {
   void string(int db, const std::string& key, const std::string& value, int64_t deadline = kNoExpiry) {
     add(db, key, Entry::make_string(key, value, deadline));
   }
-  void add(int db, const std::string& key, Entry* e) { put_key(ks, ks.db(db), ks.ref(key), e); }
+  void add(int db, const std::string& key, Entry* e) { put_key(ks, ks.db(db), ks.ref(db, key), e); }
   // With n fields; every third has the deadline.
   void hash(int db, const std::string& key, int n, int64_t deadline = kNoExpiry) {
     Collection c = hash_make(limits, 0, 0);

@@ -312,7 +312,7 @@ TEST(fields_that_are_past) {
   CHECK(loaded.result == RdbLoadResult::kOk);
   CHECK(loaded.says("keys loaded: 1, keys expired: 0, all fields expired hashes: 1."));
   CHECK_EQ(data.keys(), 1u);
-  CHECK_EQ(hash_size(data.ks.db(0).find(data.ks.ref("h"))->collection()), 2u);
+  CHECK_EQ(hash_size(data.ks.db(0).find(data.ks.ref(0, "h"))->collection()), 2u);
   CHECK_EQ(data.ks.db(0).dated_hashes(), 1u);
   CHECK(data.signals.told == std::vector<std::string>({"h.a", "g.a"}));
 }
@@ -330,7 +330,7 @@ TEST(keys_that_come_twice) {
   options.replace_duplicates = true;
   CHECK(load_file(merged, file_of(parts), options).result == RdbLoadResult::kOk);
   CHECK_EQ(merged.keys(), 2u);
-  CHECK_EQ(merged.ks.db(0).find(merged.ks.ref("a"))->int_value(), 2);
+  CHECK_EQ(merged.ks.db(0).find(merged.ks.ref(0, "a"))->int_value(), 2);
 }
 
 TEST(empty_values_are_left_out) {
@@ -416,10 +416,10 @@ TEST(use_of_keys) {
     data.ks.access_data = other.ks.access_data = lfu ? AccessData::kFrequency : AccessData::kIdleTime;
     data.ks.lru_clock = other.ks.lru_clock = 100000;
     data.string(0, "a", "1");
-    data.ks.set_access(raw_entry(data.ks, data.ks.db(0), data.ks.ref("a")), 77, 5000);
+    data.ks.set_access(raw_entry(data.ks, data.ks.db(0), data.ks.ref(0, "a")), 77, 5000);
     const std::string bytes = saved(data, {true, true, lfu ? RdbAccess::kFrequency : RdbAccess::kIdle});
     CHECK(load_file(other, bytes).result == RdbLoadResult::kOk);
-    const Entry& e = *other.ks.db(0).find(other.ks.ref("a"));
+    const Entry& e = *other.ks.db(0).find(other.ks.ref(0, "a"));
     if (lfu) {
       CHECK_EQ(e.lru() & 0xff, 77u);
     } else {

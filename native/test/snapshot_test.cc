@@ -99,7 +99,7 @@ TEST(a_slice_can_end_after_any_value_that_cannot_be_opened) {
   Bench b;
   for (int i = 0; i < 200; i++) {
     const std::string name = std::to_string(i);
-    KeyWriter key(b.ks(), b.ks().db(0), b.ks().ref(name), Lookup::kRaw);
+    KeyWriter key(b.ks(), b.ks().db(0), b.ks().ref(0, name), Lookup::kRaw);
     key.set(Entry::make_collection(name, ts::kSeries, {Encoding::kRaw, new ts::Series}, kNoExpiry));
     key.changed_uncounted();
   }
@@ -372,13 +372,13 @@ TEST(some_slots_of_a_cluster) {
   Keyspace ks(2, true, &signals);
   for (int i = 0; i < 3000; i++) {
     const std::string key = "k" + std::to_string(i);
-    put_key(ks, ks.db(i % 2), ks.ref(key), Entry::make_string(key, "v"));
+    put_key(ks, ks.db(i % 2), ks.ref(i % 2, key), Entry::make_string(key, "v"));
   }
   struct Counted : SnapshotTarget {
     explicit Counted(Keyspace* k) : ks(k) {}
     void begin(std::span<const Size>) override {}
     bool entry(int db, int slot, const Entry& e) override {
-      CHECK_EQ(ks->ref(e.key()).slot, slot);
+      CHECK_EQ(ks->ref(0, e.key()).slot, slot);
       CHECK(slot < 100);
       CHECK_EQ(std::stoi(e.key().str().substr(1)) % 2, db);
       count++;
@@ -394,7 +394,7 @@ TEST(some_slots_of_a_cluster) {
   // What is written is delivered if it is wanted, and never twice.
   for (int i = 0; i < 3000; i++) {
     const std::string key = "k" + std::to_string(i);
-    if (i % 3 == 0) remove_key(ks, ks.db(i % 2), ks.ref(key));
+    if (i % 3 == 0) remove_key(ks, ks.db(i % 2), ks.ref(i % 2, key));
   }
   while (walk->step(0)) {
   }

@@ -43,10 +43,10 @@ TEST(every_encoding_and_what_is_missing) {
     const bool table = key.ends_with("table");
     for (const std::string element : {"element:7", "no such element", ""}) {
       uint64_t hash = 0;
-      prefetch.add(db, b.core.keyspace.ref(key), element, &hash);
+      prefetch.add(db, b.core.keyspace.ref(db, key), element, &hash);
       CHECK_EQ(hash, table ? hash_bytes(Slice(element)) : 0U);
       uint64_t none = 0;
-      prefetch.add(db, b.core.keyspace.ref(key), {}, &none);
+      prefetch.add(db, b.core.keyspace.ref(db, key), {}, &none);
       CHECK_EQ(none, 0U);
     }
     prefetch.run();
@@ -59,7 +59,7 @@ TEST(what_is_too_much_is_left_out) {
   ValuePrefetch prefetch;
   std::vector<uint64_t> hashes(2 * ValuePrefetch::kMost, 0);
   for (uint64_t& h : hashes)
-    prefetch.add(b.core.keyspace.db(0), b.core.keyspace.ref("table"), "element:1", &h);
+    prefetch.add(b.core.keyspace.db(0), b.core.keyspace.ref(0, "table"), "element:1", &h);
   CHECK(hashes.front() != 0);
   CHECK_EQ(hashes.back(), 0U);
   prefetch.run();

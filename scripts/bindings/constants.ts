@@ -8,6 +8,7 @@ const IN_CORE: Record<keyof typeof constants, [header: string, name: string]> = 
   SEARCH_TIMEOUT_ERROR: ['search/work.h', 'search::kTimeoutError'],
   INDEX_CHANGED_ERROR: ['search/work.h', 'search::kIndexChangedError'],
   MAX_GATHERED_BYTES: ['search/limits.h', 'search::kMaxGatheredBytes'],
+  SWEEP_COMMAND: ['engine/cluster/slot_sweeper.h', 'kSweepCommand'],
 };
 
 export const CONSTANT_INCLUDES = [

@@ -11,7 +11,7 @@ import { sleep } from '../base/timers.js';
 import type { Config } from '../config/config.js';
 import { parameters } from '../config/parameters.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
-import { affectsLoading, type ChainHeader, formatTime } from './archive/manifest.js';
+import { affectsLoading, type ChainHeader, formatTime, wholeSettings } from './archive/manifest.js';
 import { tierSettings } from './archive/tier-settings.js';
 import { Chain } from './chain.js';
 import type { BackupShard } from './shard.js';
@@ -191,6 +191,7 @@ export class Publisher {
       {
         ...Object.fromEntries(LOADING_PARAMETERS.map((name) => [name, config.text(name)])),
         ...tierSettings((name) => config.text(name)),
+        ...(config.bool('cluster-enabled') && wholeSettings(config.int('first-whole-database'))),
       },
       (chain.publishedTo ?? Infinity) < this.requestedTime,
     );

@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { DATABASE_SECTIONS, type DatabaseStats, sumDatabases } from '../base/database-stats.js';
 import type { Fields } from '../base/info-text.js';
+import { readOwnDatabases } from '../client/cluster/whole-databases.js';
 import { ToolError } from '../client/errors.js';
 import { readInfo, requireDataServer } from '../client/info.js';
 import { humanBytes } from '../observability/format.js';
@@ -33,6 +34,15 @@ const COLUMNS = {
   evictions: ['evictions', String],
   refusals: ['refusals', String],
 } as const satisfies Record<string, readonly [field: keyof DatabaseStats, format: (value: number) => string]>;
+
+interface Primary {
+  readonly name: string;
+  readonly info: Fields;
+  readonly wholeDatabases: readonly number[];
+}
+
+/** `shard` is the address of the primary of a whole database in a cluster. */
+type Row = DatabaseStats & { readonly shard?: string };
 
 interface DatabasesOptions extends AccessOptions {
   readonly sort: keyof typeof COLUMNS;
@@ -74,7 +84,7 @@ export function addDatabasesCommand(program: Command, terminal: Terminal): void 
           await withAskedPassword({ ...parseServerWithDatabase(server), ...options }),
         );
         const primaries = await readPrimaries(endpoint);
-        const rows = sumDatabases(primaries);
+        const rows = rowsOf(primaries);
         const [field] = COLUMNS[options.sort];
         if (field !== 'db') rows.sort((a, b) => (b[field] ?? -1) - (a[field] ?? -1));
         terminal.out(options.json ? `${JSON.stringify(rows)}\n` : formatTable(rows));
@@ -85,7 +95,7 @@ export function addDatabasesCommand(program: Command, terminal: Terminal): void 
 }
 
 /** The INFO of each primary. A replica outside a group or cluster stands for itself. @throws ToolError */
-function readPrimaries(endpoint: Endpoint, followsGroup = true): Promise<Fields[]> {
+function readPrimaries(endpoint: Endpoint, followsGroup = true): Promise<Primary[]> {
   const settings = {
     ...endpoint,
     database: undefined,
@@ -94,25 +104,38 @@ function readPrimaries(endpoint: Endpoint, followsGroup = true): Promise<Fields[
     showPushes: false,
   };
   return Servers.use(settings, async (servers) => {
-    const outcomes = await servers.each(async (connection) => {
+    const outcomes = await servers.each(async (connection): Promise<Primary> => {
       const info = await readInfo(connection, 'default', ...DATABASE_SECTIONS);
       requireDataServer(connection.name, info);
-      return info;
+      return { name: connection.name, info, wholeDatabases: await readOwnDatabases(connection, info) };
     });
     // A sum without one primary would pass for the whole.
     const failures = outcomes.filter(hasFailed);
     if (failures.length > 0) throw new ToolError(failures.map(({ message }) => message).join('\n'));
-    const infos = outcomes.filter(hasSucceeded<Fields>);
-    const isGroupReplica = infos.some(
-      ({ group_name, role }) => group_name !== undefined && role !== 'master',
+    const primaries = outcomes.filter(hasSucceeded<Primary>);
+    const isGroupReplica = primaries.some(
+      ({ info: { group_name, role } }) => group_name !== undefined && role !== 'master',
     );
-    return followsGroup && isGroupReplica ? readPrimaries(await groupPrimary(endpoint), false) : infos;
+    return followsGroup && isGroupReplica ? readPrimaries(await groupPrimary(endpoint), false) : primaries;
   });
 }
 
-function formatTable(rows: readonly DatabaseStats[]): string {
-  const columns = Object.entries(COLUMNS).map(([title, [field, format]]) => {
-    const cells = [title, ...rows.map(({ [field]: value }) => (value === null ? '-' : format(value)))];
+function rowsOf(primaries: readonly Primary[]): Row[] {
+  const owners = new Map(
+    primaries.flatMap(({ name, wholeDatabases }) => wholeDatabases.map((db) => [db, name] as const)),
+  );
+  return sumDatabases(primaries.map(({ info }) => info)).map((row) =>
+    owners.has(row.db) ? { ...row, shard: owners.get(row.db)! } : row,
+  );
+}
+
+function formatTable(rows: readonly Row[]): string {
+  const texts = Object.entries(COLUMNS).map(([title, [field, format]]) => [
+    title,
+    ...rows.map(({ [field]: value }) => (value === null ? '-' : format(value))),
+  ]);
+  if (rows.some(({ shard }) => shard)) texts.push(['shard', ...rows.map(({ shard = '-' }) => shard)]);
+  const columns = texts.map((cells) => {
     const width = cells.reduce((widest, { length }) => Math.max(widest, length), 0);
     return cells.map((cell) => cell.padStart(width));
   });

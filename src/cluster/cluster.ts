@@ -7,9 +7,12 @@ import { type LookupAddress, lookup } from 'node:dns';
 import { monotonicMs } from '../base/clock.js';
 import { ServerError } from '../base/server-error.js';
 import { subtract, union } from '../base/slots.js';
+import { hasWholeDatabases } from '../base/whole-databases.js';
 import { BusSockets } from '../bus/bus-sockets.js';
 import { frameKind } from '../bus/frames.js';
 import { Flag } from '../bus/wire/wire.js';
+import { groupDirectoryRefusal } from '../config/group.js';
+import { refuseDatabases } from '../controller/metadata/database-rules.js';
 import type { SlotFields } from '../native/rdb.js';
 import { BusKeys } from '../node/bus-keys.js';
 import { ControllerFile } from '../node/controller-file.js';
@@ -23,6 +26,7 @@ import type { ShardHost } from '../shard/host.js';
 import { clusterBusOwner } from './bus-owner.js';
 import { ControlPlane, type PlaneHost, type TopologyWorld } from './control-plane.js';
 import { dataPlane } from './data-plane.js';
+import { configuredLayout, DatabaseRecord } from './database-record.js';
 import type { Level, PrimaryAddress } from './gossip/world.js';
 import { ClusterMapWriter } from './map.js';
 import { Migrations } from './migration/migrations.js';
@@ -33,7 +37,7 @@ import type { Topology, TopologySettings } from './topology.js';
 import { TopologyReplies } from './topology-replies.js';
 import { lacksOnlyOtherShards } from './view/cluster-view.js';
 import type { ClusterNode, Link } from './view/node.js';
-import { parseNodesConf, type SavedCluster, withBusPassword } from './view/nodes-conf.js';
+import { parseNodesConf, type SavedCluster, withVars } from './view/nodes-conf.js';
 
 const TICK = 100;
 /** Added to the monotonic clock, because the bus treats time 0 as long ago. */
@@ -72,6 +76,7 @@ export class Cluster implements ShardNode {
   readonly #sockets: BusSockets;
   readonly #keys: BusKeys;
   readonly #map: ClusterMapWriter;
+  readonly #databases: DatabaseRecord;
   readonly #plane: ControlPlane;
   replies: TopologyReplies;
   readonly migrations: Migrations;
@@ -103,8 +108,12 @@ export class Cluster implements ShardNode {
       deps.boundary.wrap('the slot migration cron', 'stop', (skipped: number) => this.#tick(skipped)),
     );
     const { config, log, native } = deps;
+    const ofGroup = groupDirectoryRefusal(config);
+    if (ofGroup !== null) throw new ClusterFatal(ofGroup);
     this.#file = config.directory.scratch !== null ? null : this.#nodesFile();
     const saved = this.#load();
+    this.#databases = new DatabaseRecord(configuredLayout(config), saved);
+    if (this.#databases.refusal !== null) throw new ClusterFatal(this.#databases.refusal);
     const members = saved?.nodes.filter(({ id }) => id !== saved.myself) ?? [];
     const owner = clusterBusOwner(
       () => this.topology.view,
@@ -134,6 +143,7 @@ export class Cluster implements ShardNode {
     this.#plane = this.#fatalOnFileError(
       () => new ControlPlane(world, this.#planeHost(world), this.#settings(), saved),
     );
+    this.#requireCurrentRelease();
     this.#sockets = new BusSockets(this.#plane, () => this.#afterLinkEvent(), deps, this.#keys);
     this.replies = new TopologyReplies(this.topology.views);
     this.#wasPrimary = this.topology.isPrimary;
@@ -203,6 +213,18 @@ export class Cluster implements ShardNode {
   /** The directory is marked as a copy of another node's. */
   get isCopy(): boolean {
     return this.#plane.controller?.node.session.isCopy === true;
+  }
+
+  /** Refuses the first whole databases beside a node that is not known to run this release. @throws ClusterFatal */
+  #requireCurrentRelease(): void {
+    const store = this.#plane.controller?.node.store;
+    if (store === undefined || !this.#databases.isIntroducing) return;
+    const earlier = [...store.state.nodes.values()].filter(({ description }) => !description.databases);
+    const refusal = refuseDatabases(earlier, store.id, this.#databases.layout);
+    if (refusal !== null)
+      throw new ClusterFatal(
+        `Start this node without first-whole-database until all nodes are upgraded: ${refusal}.`,
+      );
   }
 
   #nodesFile(): NodesFile {
@@ -428,12 +450,14 @@ export class Cluster implements ShardNode {
 
   #nodesConf(): Buffer {
     const bytes = this.topology.nodesConfBytes(this.dataFiles.durability);
-    return this.#keys.needsNoOpenBus ? withBusPassword(bytes) : bytes;
+    const password = this.#keys.needsNoOpenBus ? ' busPassword 1' : '';
+    return withVars(bytes, this.#databases.vars(this.isControlled) + password);
   }
 
   #applyChanges(): void {
     this.#isRedirecting = false;
     this.#plane.settle();
+    if (this.#plane.controller?.node.store.isRegistered && this.#databases.accept()) this.#save(true);
     if (this.#withholdsReads !== this.#mayLackKeys) this.#pushReadsWhenDown();
     this.#pushAofOffsets();
     this.replies.invalidate(this.topology.slotsVersion);
@@ -554,6 +578,13 @@ export class Cluster implements ShardNode {
     const { isCurrent = true, atSeconds = 0 } = this.#file?.saved ?? {};
     const saves = `cluster_config_save_status:${isCurrent ? 'ok' : 'err'}\r\ncluster_config_last_save_time:${atSeconds}\r\n`;
     return this.topology.views.info() + saves + this.busInfo();
+  }
+
+  /** The lines of INFO cluster that tell tools the slot of a key. There are none without whole databases. */
+  databasesInfo(): string {
+    const { layout } = this.#databases;
+    if (!hasWholeDatabases(layout)) return '';
+    return `cluster_databases:${layout.count}\r\ncluster_first_whole_database:${layout.firstWhole}\r\n`;
   }
 
   /** The lines about the password of the bus. There are none while all is well. */

@@ -4,6 +4,7 @@
  */
 
 import { randomId } from '../base/node-id.js';
+import { hasWholeDatabases } from '../base/whole-databases.js';
 import { decodeFrame, encodeFrame, frameKind } from '../bus/frames.js';
 import type { BusLinks } from '../bus/link.js';
 import { KVASIR_MODULE, KvasirEvent } from '../bus/wire/wire.js';
@@ -270,6 +271,9 @@ export class ControlPlane implements BusLinks<Link> {
   received(link: Link, bytes: Buffer): void {
     if (link.closed) return;
     if (this.#modeChange !== null && frameKind(bytes) !== null) this.#answerController(link, bytes);
+    // Such a node runs gossip only until its data are loaded, and must stay alone meanwhile.
+    else if (this.#modeChange !== null && hasWholeDatabases(this.#settings.databases))
+      this.invalidFrame(link);
     else this.topology.links.received(link, bytes);
   }
 

@@ -39,7 +39,7 @@ export class ClusterMapWriter {
   }
 
   /** Visits only the slots that have changed, and does not call the core if the map is the same. */
-  write({ table, myself, up }: ClusterView, endpoint: Endpoint): void {
+  write({ table, myself, up, servedDatabases = 0 }: ClusterView, endpoint: Endpoint): void {
     let changed: Slots = table.takeChangedSlots();
     const basis = [table, myself.primary, endpoint];
     if (this.#count > table.count || basis.some((value, i) => value !== this.#basis[i])) {
@@ -79,13 +79,14 @@ export class ClusterMapWriter {
       myself: place(myself),
       primary: primary === null ? NO_NODE : place(primary),
       up,
+      servedDatabases,
       owners: this.#owners,
       migrating: moving(table.migrating),
       importing: moving(table.importing),
       keptNodes,
       endpoints,
     };
-    const written = `${map.myself} ${map.primary} ${up} ${map.migrating} ${map.importing}`;
+    const written = `${map.myself} ${map.primary} ${up} ${servedDatabases} ${map.migrating} ${map.importing}`;
     if (changed.length === 0 && written === this.#written) return;
     this.#written = written;
     this.#native.cluster.setMap(map);

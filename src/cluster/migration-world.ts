@@ -45,6 +45,7 @@ export function migrationWorld(deps: MigrationDependencies): MigrationWorld {
       return topology().migration.handover;
     },
     refusal: () => topology().migration.refusal(),
+    targetRefusal: (target, slots) => topology().migration.targetRefusal(target, slots),
     sameShard: (a, b) => topology().migration.sameShard(a, b),
     isCommitted: (offset) => topology().migration.isCommitted(offset),
     myReplicas: () => topology().migration.myReplicas(),

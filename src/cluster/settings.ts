@@ -2,6 +2,7 @@
 
 import type { Config } from '../config/config.js';
 import { nodeSettings } from '../node/settings.js';
+import { configuredLayout } from './database-record.js';
 import type { TopologySettings } from './topology.js';
 
 const PARAMETERS = new Set([
@@ -41,6 +42,7 @@ export function topologySettings(
     sendBufferLimit: config.int('cluster-link-sendbuf-limit'),
     replicaPingPeriod: config.int('repl-ping-replica-period') * 1000,
     tls: config.bool('tls-cluster'),
+    databases: configuredLayout(config),
     ...nodeSettings(config, port, ownBusPort),
   };
 }

@@ -64,6 +64,7 @@ function ft(name: string, declaration: Declaration): CommandSpec {
     complexity: 'O(1)',
     flags: ['readonly'],
     categories: ['search'],
+    traits: ['usesIndexes'],
     arguments: [INDEX],
     handler: native(`ft.${name}`),
     ...declaration,
@@ -286,6 +287,7 @@ const BETWEEN_NODES = [
     arity: -2,
     flags: ['readonly', 'admin', 'noscript'],
     categories: [],
+    traits: [],
     arguments: [
       choice('operation', 'PART REST VERSION DEFINITIONS COMMANDS'),
       optional(multiple(string('argument'))),
@@ -298,6 +300,7 @@ const BETWEEN_NODES = [
     arity: -3,
     flags: ['write', 'admin', 'noscript'],
     categories: [],
+    traits: [],
     arguments: [choice('operation', 'DECIDE APPLY INSTALL COUNTER'), multiple(string('argument'))],
   }),
 ];

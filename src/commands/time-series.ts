@@ -19,7 +19,10 @@ import {
   token,
 } from './spec.js';
 
-type Declaration = Pick<CommandSpec, 'summary' | 'arity' | 'complexity' | 'arguments' | 'flags' | 'keys'> & {
+type Declaration = Pick<
+  CommandSpec,
+  'summary' | 'arity' | 'complexity' | 'arguments' | 'flags' | 'keys' | 'traits'
+> & {
   since?: string;
 };
 
@@ -96,6 +99,7 @@ const ranges = (first: string): Declaration => ({
   complexity: 'O(N) for N samples in the spans',
   arity: -4,
   flags: ['readonly'],
+  traits: ['usesIndexes'],
   arguments: [
     ...RANGE,
     SHOWN_LABELS,
@@ -191,6 +195,7 @@ const DECLARATIONS: Record<string, Declaration> = {
     complexity: 'O(N) for N series of the most selective matcher',
     arity: -3,
     flags: ['readonly'],
+    traits: ['usesIndexes'],
     arguments: [LATEST, SHOWN_LABELS, FILTER],
   },
   mrange: ranges('oldest'),
@@ -200,6 +205,7 @@ const DECLARATIONS: Record<string, Declaration> = {
     complexity: 'O(N) for N series of the most selective matcher',
     arity: -2,
     flags: ['readonly'],
+    traits: ['usesIndexes'],
     arguments: [multiple(string('matcher'))],
   },
   range: range('oldest'),

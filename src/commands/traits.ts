@@ -44,6 +44,8 @@ export const COMMAND_TRAIT = {
   movesElements: 1 << 20,
   /** The user needs a permission for the selected database, although it has no key and no category that says so. */
   readsDatabase: 1 << 21,
+  /** It queries or defines the indexes of its database, so a cluster routes it to the owner of a whole database. */
+  usesIndexes: 1 << 25,
 } as const;
 
 export type CommandTrait = keyof typeof COMMAND_TRAIT;

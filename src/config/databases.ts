@@ -55,6 +55,8 @@ export function checkDatabaseLimits(config: Config): string | null {
 export function checkWholeDatabases(config: Config): string | null {
   const first = config.int('first-whole-database');
   if (first === NO_WHOLE_DATABASE) return null;
+  if (config.bool('cluster-enabled') && !config.bool('durable-replication'))
+    return "In a cluster, first-whole-database needs 'durable-replication yes'";
   if (databaseCount(config) > SLOTS)
     return `first-whole-database allows at most ${SLOTS} databases. Start with a lower '${countSetting(config)}'`;
   return checkNumber(config, 'first-whole-database', first);

@@ -1,7 +1,11 @@
 // The checks of a failover group's parameters that need the whole configuration.
 
+import { statSync } from 'node:fs';
+import { toPath } from '../base/bytes.js';
 import type { Config } from './config.js';
+import { joinPath } from './directory.js';
 
+const GROUP_FILE = 'group.conf';
 const GROUP_ONLY = [
   'failover-peers',
   'failover-witness',
@@ -15,7 +19,14 @@ export const NO_WRITABLE_REPLICAS = 'failover-group cannot be combined with repl
 
 /** The file that is a node's lock and identity. The controller's file has its name, with `.controller`. */
 export function groupFileName(config: Config): string {
-  return config.wasLoaded('cluster-config-file') ? config.str('cluster-config-file') : 'group.conf';
+  return config.wasLoaded('cluster-config-file') ? config.str('cluster-config-file') : GROUP_FILE;
+}
+
+/** Why a cluster's node cannot start in the directory, or null. Each member of a group would become a cluster with all keys. */
+export function groupDirectoryRefusal({ directory }: Config): string | null {
+  const path = joinPath(directory.path, GROUP_FILE);
+  if (directory.scratch !== null || !statSync(toPath(path), { throwIfNoEntry: false })?.size) return null;
+  return `${path} shows that this node is a member of a group. Start it as one, and send GROUP LEAVE to each member, last to the primary. Then start only that primary with its data as a cluster node, and empty the other directories.`;
 }
 
 /** Without a plain port, replicas could not connect, and a plain bus would admit nodes that have no certificate. */

@@ -4,6 +4,7 @@ import type { Announced } from '../base/announced.js';
 import { addressOrNone, isAcceptable } from '../base/announced.js';
 import { isNodeId } from '../base/node-id.js';
 import { SLOTS } from '../base/slots.js';
+import type { DatabaseLayout } from '../base/whole-databases.js';
 import {
   either,
   type Fields,
@@ -78,6 +79,10 @@ const announced = where(
   isAcceptable,
 );
 
+const databases = optional(
+  record<DatabaseLayout>({ count: integer(1, 2 ** 31), firstWhole: integer(-1, SLOTS - 1) }),
+);
+
 const description = record<Description>({
   ip,
   busPort: port,
@@ -91,6 +96,7 @@ const description = record<Description>({
   priority: count,
   machine: optional(anyText),
   sharesUsers: optional(isBoolean),
+  databases,
   pulse: optional(integer(1, LONGEST_PULSE)),
   slowDisk: optional(isBoolean),
   failingDisk: optional(isBoolean),
@@ -251,6 +257,7 @@ const rank = record<Rank>({
   createdAt: count,
   used: isBoolean,
   users: optional(record<UsersSummary>({ digest: anyText, isNew: isBoolean })),
+  databases,
 });
 
 const deadlock = record<Deadlock>({

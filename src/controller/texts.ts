@@ -65,6 +65,12 @@ export function describeWait(wait: Wait, terms: Terms): WaitText {
         reason: "waiting until this node's previous process is known to have ended",
         advice: `The wait ends within cluster-node-timeout after the load, unless another process with this node's ID runs at ${wait.address}. If this directory is a copy of that one, remove ${terms.files} here. Otherwise stop that process`,
       };
+    case 'databases':
+      return {
+        reason: wait.disagreement,
+        advice:
+          'Run this release on every node, and restart this one with the first-whole-database of the others',
+      };
     case 'copy':
       return {
         reason: `this directory is a copy: another process with its ID has answered at ${wait.address}`,

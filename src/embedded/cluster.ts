@@ -8,6 +8,7 @@ import { type CommandReply, ReplyError } from '../base/reply-reader.js';
 import { ServerError } from '../base/server-error.js';
 import { SLOTS } from '../base/slots.js';
 import { sleep } from '../base/timers.js';
+import { asRedirection } from '../base/whole-databases.js';
 import { votersFor } from '../client/cluster/controller.js';
 import { parseDurableState } from '../client/cluster/durable.js';
 import { closedError } from './errors.js';
@@ -74,9 +75,9 @@ export class EmbeddedCluster {
       try {
         return await server.call<Reply>(command, ...args);
       } catch (error) {
-        if (!(error instanceof ReplyError) || error.code !== 'MOVED' || redirects === MAX_REDIRECTS)
-          throw error;
-        const port = Number(error.message.split(':').at(-1));
+        const message = error instanceof ReplyError ? asRedirection(error.message) : '';
+        if (!message.startsWith('MOVED ') || redirects === MAX_REDIRECTS) throw error;
+        const port = Number(message.split(':').at(-1));
         server = this.servers.find(({ address }) => address?.port === port);
       }
     }
@@ -147,6 +148,8 @@ function nodeOptions(shared: ServerOptions, busPassword: string | undefined): Se
     loglevel: shared.logfile === undefined ? 'nothing' : undefined,
     'repl-diskless-sync-delay': 0,
     'acl-autosave': false,
+    // Gossip cannot serve whole databases.
+    'durable-replication': Number(shared['first-whole-database']) >= 0 || undefined,
     primaryauth: shared.requirepass,
     'cluster-bus-password': busPassword,
     ...Object.fromEntries(given),

@@ -8,6 +8,8 @@ export interface ClusterMapState {
   /** Our primary, or `myself` on a primary; -1 if unknown. */
   primary: number;
   up: boolean;
+  /** Whole databases below this number are served whatever `up` says. 0 while this node's shard is down. */
+  servedDatabases?: Int;
   /** Indexed by slot; -1 if unassigned. */
   owners: Int16Array;
   /** Flattened pairs of slot and node. */
@@ -32,7 +34,7 @@ export interface ClusterBinding {
   setWriteLease(writesUntil: number, repliesUntil: number): void;
   /** Counts over all databases. */
   countKeys(slot: Int): number;
-  /** `ranges` holds the first and the last slot of each range. */
+  /** `ranges` holds the first and the last slot of each range. The indexes of a whole database count as keys. */
   slotsWithKeys(ranges: readonly Int[]): Int[];
   hasKeys(): boolean;
   /** Deletes the keys of these slots between turns, and propagates the deletions. */

@@ -7,3 +7,5 @@ export const SEARCH_TIMEOUT_ERROR = 'Timeout limit was reached';
 export const INDEX_CHANGED_ERROR = 'The index was changed or replaced while its documents were being deleted';
 /** The most that the shards may send for one query. */
 export const MAX_GATHERED_BYTES = 256 * 2 ** 20;
+/** The spelling of the FLUSHDB that frees the old copy of a whole database after its move. */
+export const SWEEP_COMMAND = 'fLUSHDB';

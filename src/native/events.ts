@@ -61,8 +61,8 @@ export type NativeEvent =
   | { type: 'batch-ended' }
   // A turn is about to begin, while `testing.reportTurns` is on.
   | { type: 'turn' }
-  // A slot or, without `slot`, a database has been flushed.
-  | { type: 'flushed'; slot?: Int };
+  // A flush has deleted keys in these slots or, without `slots`, in all databases. Slots that are not moving may be left out.
+  | { type: 'flushed'; slots?: Int[] };
 
 export type EventOf<Type extends NativeEvent['type']> = Extract<NativeEvent, { type: Type }>;
 

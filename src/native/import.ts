@@ -45,6 +45,7 @@ export interface PayloadMemory {
 /** The server for which NeedEstimate (native/core/engine/room/need.h) adds up keys. */
 export interface NeedTarget {
   isClustered: boolean;
+  firstWholeDatabase: Int;
   sharesNames: boolean;
   hasTier: boolean;
   /** Whether to estimate compression. With a compressionProblem(), it saves nothing. */
@@ -93,5 +94,6 @@ export interface ImportBinding {
   estimatedNeed(estimate: Opaque<object>): KeysNeed;
   /** A payload for FUNCTION RESTORE that holds one library. */
   libraryPayload(source: Buffer): Buffer;
-  keySlot(key: string): number;
+  /** Not the slot of a key in a whole database: see client/key-slot.ts. */
+  hashSlot(key: string): number;
 }

@@ -1,6 +1,7 @@
 /** The settings that a node of a cluster and of a group have in common, from the configuration. */
 import { isIP } from 'node:net';
 import { type Announced, acceptable } from '../base/announced.js';
+import type { DatabaseLayout } from '../base/whole-databases.js';
 import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
 import { pulseInterval } from '../controller/node/timing.js';
@@ -22,6 +23,8 @@ export interface NodeSettings extends Omit<ControllerSettings, 'description'> {
   /** durable-replication */
   readonly wantsController?: boolean;
   readonly sharesUsers: boolean;
+  /** Only in a cluster. */
+  readonly databases?: DatabaseLayout;
 }
 
 /** The default bus port is the client port plus this. */
@@ -90,6 +93,7 @@ export function controllerSettings(settings: NodeSettings): ControllerSettings {
       noFailover: settings.replicaNoFailover,
       priority: settings.replicaPriority,
       ...(settings.sharesUsers && { sharesUsers: true }),
+      ...(settings.databases && { databases: settings.databases }),
       pulse: pulseInterval(settings.nodeTimeout),
       ...(settings.machine && { machine: settings.machine }),
     },

@@ -387,7 +387,7 @@ function latencyFields({ config, native }: ObservedServer): string {
 }
 
 function clusterFields({ cluster }: ObservedServer): string {
-  return `cluster_enabled:${cluster === null ? 0 : 1}\r\n${cluster?.busInfo() ?? ''}`;
+  return `cluster_enabled:${cluster === null ? 0 : 1}\r\n${cluster?.databasesInfo() ?? ''}${cluster?.busInfo() ?? ''}`;
 }
 
 /** CLUSTER INFO */

@@ -18,7 +18,10 @@ export interface ObservedServer {
   readonly runId: string;
   readonly replication: Pick<Replication, 'infoFields' | 'primarySide' | 'replicaSide'>;
   readonly programs: Pick<Programs, 'scripts' | 'functions' | 'retained'>;
-  readonly cluster: Pick<Cluster, 'topology' | 'busInfo' | 'linkCount' | 'linkMemory' | 'migrations'> | null;
+  readonly cluster: Pick<
+    Cluster,
+    'topology' | 'busInfo' | 'databasesInfo' | 'linkCount' | 'linkMemory' | 'migrations'
+  > | null;
   readonly group?: Pick<Group, 'infoFields'> | null;
   readonly users?: { readonly isInUse: boolean; infoFields(): InfoField[] };
   readonly backup?: { infoFields(): InfoField[] };

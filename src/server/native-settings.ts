@@ -5,7 +5,12 @@ import { ServerError } from '../base/server-error.js';
 import { VALKEY_VERSION } from '../base/version.js';
 import { type Config, findParameter } from '../config/config.js';
 import { limitOf } from '../config/database-limits.js';
-import { checkDatabaseLimits, checkProtectedDatabases, databaseCount } from '../config/databases.js';
+import {
+  checkDatabaseLimits,
+  checkProtectedDatabases,
+  checkWholeDatabases,
+  databaseCount,
+} from '../config/databases.js';
 import { autoIoThreads } from '../config/io-threads.js';
 import type {
   BoolName,
@@ -64,6 +69,7 @@ export function followConfig(native: NativeServer, config: Config, log: Log): vo
     native.settings.setCollation(config.str('locale-collate')) ? undefined : 'Invalid locale name',
   );
   config.onApply('noeviction-databases', () => checkProtectedDatabases(config) ?? undefined);
+  config.onApply('durable-replication', () => checkWholeDatabases(config) ?? undefined);
   const checkLimits = (): string | undefined => checkDatabaseLimits(config) ?? undefined;
   config.onApply('database-maxmemory', checkLimits);
   config.onApply('maxmemory', checkLimits);

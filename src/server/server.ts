@@ -409,7 +409,7 @@ export class Server implements ServerContext {
     'slots-swept': () => this.cluster?.migrations.swept(),
     'batch-ended': () => this.#loop.endBatch(),
     turn: () => this.#host.onTurn?.(),
-    flushed: ({ slot }) => this.cluster?.migrations.flushed(slot),
+    flushed: ({ slots }) => this.cluster?.migrations.flushed(slots),
   };
 
   #eventOutcome(event: NativeEvent): Outcome {

@@ -292,8 +292,9 @@ export class Transfer {
       policy.database !== undefined ||
       !(this.facts.targetWasEmpty || deletes(policy));
     if (!this.plan.mayNotFit || !hasUnsavedKeys) return records.length;
-    for (const [i, { kind, key, data }] of records.entries()) {
-      const guard = kind === 'key' && this.#evictionGuards[target.shards.indexOf(target.shardOf(key))];
+    for (const [i, { kind, db, key, data }] of records.entries()) {
+      const guard =
+        kind === 'key' && this.#evictionGuards[target.shards.indexOf(target.shardOf({ db, key }))];
       if (guard && !(await guard.reserve(payloadMemory(key, data)))) return i;
     }
     return records.length;

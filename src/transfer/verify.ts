@@ -251,7 +251,7 @@ class Verifier {
     const confirmed =
       this.#followers.length === 0 ? [...(await this.#compare(names, await reader.read(names)))] : [];
     for (const follower of this.#followers) {
-      const owned = names.filter(({ key }) => source.owns(follower.shard, key));
+      const owned = names.filter((name) => source.owns(follower.shard, name));
       // The read can expire a key on the source, and that deletion is logged after the offset that was read. So compare twice.
       for (const group of transactionsOf(owned, source, reader)) {
         const suspects = [...(await this.#compareAtOffset(source, follower, group)).keys()];

@@ -119,7 +119,7 @@ export async function forwarded(source: RespClient, target: RespClient, key: str
 
 /** `shards` own equal slot ranges in order, as those of startCluster() do. */
 export function shardOf(shards: readonly RespClient[], key: string) {
-  const slot = openAddon().keySlot(key);
+  const slot = openAddon().hashSlot(key);
   return shards.findLast((_, i) => slot >= Math.floor((i * 16384) / shards.length))!;
 }
 

@@ -49,6 +49,7 @@ void ClusterBinding::set_map(const ClusterMapState& map) {
   state.myself = map.myself;
   state.primary = map.primary;
   state.up = map.up;
+  state.served_databases = map.served_databases.value_or(0);
   if (core.commits.enabled && !shard_has_same_slots(state, core.cluster.state()))
     engine.held.changed_keys.mark_all();
   if (core.keyspace.clustered())
@@ -85,7 +86,7 @@ std::vector<int> ClusterBinding::slots_with_keys(const std::vector<int>& ranges)
   std::vector<int> found;
   for (size_t i = 0; i + 1 < ranges.size(); i += 2) {
     for (int slot = ranges[i]; slot <= ranges[i + 1]; slot++) {
-      if (core.keyspace.keys_in_slot(slot) > 0) found.push_back(slot);
+      if (engine.sweeper.has_data(slot)) found.push_back(slot);
     }
   }
   return found;

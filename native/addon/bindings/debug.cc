@@ -40,7 +40,7 @@ size_t serialized_length(const Entry& e, bool compress) {
 }
 
 const Entry* find_entry(Keyspace& ks, int db, const std::string& key) {
-  return ks.peek(ks.db(db), ks.ref(key));
+  return ks.peek(ks.db(db), ks.ref(db, key));
 }
 
 }  // namespace
@@ -107,7 +107,7 @@ void DebugBinding::populate(int db_index, uint64_t count, const std::string& nam
     // Valkey formats the key name in a 128-byte buffer, so it is truncated to the same length.
     const std::string key = (prefix + number).substr(0, 127);
     if (engine.tier != nullptr) engine.tier->make_room();
-    KeyWriter writer(ks, db, ks.ref(key));
+    KeyWriter writer(ks, db, ks.ref(db, key));
     if (writer.exists()) continue;
     value = "value:" + number;
     if (size != 0) value.resize(size, '\0');

@@ -7,6 +7,7 @@
 #include "search/commands/abandonment.h"
 #include "search/work.h"
 #include "search/limits.h"
+#include "engine/cluster/slot_sweeper.h"
 #include "state/events.h"
 
 static_assert(std::string_view(kvasir::search::kIndexChangedError) == "The index was changed or replaced while its documents were being deleted");
@@ -14,6 +15,7 @@ static_assert(kvasir::search::kMaxGatheredBytes == 268435456);
 static_assert(std::string_view(kvasir::kNotServing) == "MASTERDOWN This node of a group does not serve data. See INFO group.");
 static_assert(std::string_view(kvasir::search::kAbandonedError) == "The query was cancelled because its connection was closed");
 static_assert(std::string_view(kvasir::search::kTimeoutError) == "Timeout limit was reached");
+static_assert(std::string_view(kvasir::kSweepCommand) == "fLUSHDB");
 
 namespace kvasir::js {
 
@@ -388,12 +390,12 @@ Napi::Value to_js(Napi::Env env, const TurnEvent& value) {
 template <>
 Napi::Value to_js(Napi::Env env, const FlushedEvent& value) {
   return make_object(env, "("
-    "_slot,"
+    "_slots,"
   ") => ({"
     "'type': 'flushed',"
-    "'slot': _slot,"
+    "'slots': _slots,"
   "})", {
-    field_to_js(env, value.slot),
+    field_to_js(env, value.slots),
   });
 }
 
@@ -548,6 +550,7 @@ ClusterMapState from_js(const Napi::Value& value) {
     get_property<int64_t>(value, "myself"),
     get_property<int64_t>(value, "primary"),
     get_property<bool>(value, "up"),
+    get_property<std::optional<int>>(value, "servedDatabases"),
     get_property<Napi::Int16Array>(value, "owners"),
     get_property<std::vector<int>>(value, "migrating"),
     get_property<std::vector<int>>(value, "importing"),
@@ -1710,6 +1713,7 @@ template <>
 NeedTarget from_js(const Napi::Value& value) {
   return {
     get_property<bool>(value, "isClustered"),
+    get_property<int>(value, "firstWholeDatabase"),
     get_property<bool>(value, "sharesNames"),
     get_property<bool>(value, "hasTier"),
     get_property<bool>(value, "mayCompress"),
@@ -2284,7 +2288,7 @@ constexpr Method<ModuleContext> kImportBinding[] = {
   {"slotCharge", invoke_method<&ImportBinding::slot_charge>},
   {"estimatedNeed", invoke_method<&ImportBinding::estimated_need>},
   {"libraryPayload", invoke_method<&ImportBinding::library_payload>},
-  {"keySlot", invoke_method<&ImportBinding::key_slot>},
+  {"hashSlot", invoke_method<&ImportBinding::hash_slot>},
 };
 
 constexpr Method<ModuleContext> kLuaBinding[] = {

@@ -111,6 +111,7 @@ struct ClusterMapState {
   int64_t myself;
   int64_t primary;
   bool up;
+  std::optional<int> served_databases;
   Napi::Int16Array owners;
   std::vector<int> migrating;
   std::vector<int> importing;
@@ -1005,6 +1006,7 @@ struct PayloadMemory {
 
 struct NeedTarget {
   bool is_clustered;
+  int first_whole_database;
   bool shares_names;
   bool has_tier;
   bool may_compress;
@@ -1026,7 +1028,7 @@ struct ImportBinding : ModuleContext {
   Number slot_charge();
   KeysNeed estimated_need(const Napi::Value& estimate);
   Napi::Buffer<char> library_payload(const Napi::Buffer<char>& source);
-  Number key_slot(const std::string& key);
+  Number hash_slot(const std::string& key);
 };
 
 struct FunctionOutline {

@@ -219,6 +219,7 @@ std::string ImportBinding::compression_problem() { return check_compression(true
 Napi::Value ImportBinding::create_need_estimate(const NeedTarget& target) {
   auto* const estimate =
       new NeedEstimate({.is_clustered = target.is_clustered,
+                        .whole = {target.first_whole_database},
                         .shares_names = target.shares_names,
                         .has_tier = target.has_tier,
                         .may_compress = target.may_compress && check_compression(true).empty()});
@@ -254,6 +255,6 @@ Bytes ImportBinding::library_payload(const Bytes& source) {
   return copy_to_buffer(env, payload);
 }
 
-Number ImportBinding::key_slot(const std::string& key) { return kvasir::key_slot(key); }
+Number ImportBinding::hash_slot(const std::string& key) { return kvasir::hash_slot(key); }
 
 }  // namespace kvasir::js

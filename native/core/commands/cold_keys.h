@@ -16,7 +16,7 @@ void each_cold_value(Keyspace& ks, int db, const Command& command, std::span<con
                      const Visit& visit) {
   if (!command.has(Trait::kLoadsStrings) || !command.accepts(argv.size())) return;
   each_key(command, argv, [&](int i) {
-    const Entry* const e = ks.db(db).find(ks.ref(argv[static_cast<size_t>(i)]));
+    const Entry* const e = ks.db(db).find(ks.ref(db, argv[static_cast<size_t>(i)]));
     if (e != nullptr && e->is_cold()) visit(e->cold_ref());
   });
 }

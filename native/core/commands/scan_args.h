@@ -27,6 +27,6 @@ bool parse_scan_cursor(const Call& call, int at, ScanOptions* out);
 bool parse_scan_options(const Call& call, ScanOf of, int from, ScanOptions* out);
 
 // In cluster mode, the slot that all keys matching the pattern must be in, or -1 if there is no single one.
-int pattern_slot(Slice pattern);
+int pattern_slot(const Call& call, Slice pattern);
 
 }  // namespace kvasir

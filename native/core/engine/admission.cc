@@ -85,8 +85,8 @@ constexpr const char* kNoAuth = "NOAUTH Authentication required.";
 constexpr const char* kLoadingError = "LOADING Valkey is loading the dataset in memory";
 
 // Whether writes are paused until the controller decides, which has no time limit.
-bool awaits_controller(const Core& core) {
-  return core.commits.enabled && core.keyspace.clustered() && (core.is_replica() || !core.cluster.up()) &&
+bool awaits_controller(const Core& core, int db) {
+  return core.commits.enabled && core.keyspace.clustered() && (core.is_replica() || !is_up_for(core, db)) &&
          core.pauses.scope_of(PauseReason::kClient) == PauseScope::kNone;
 }
 
@@ -273,7 +273,7 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
     return Verdict::kRefused;
   if (refuse_in_current_state(c, p, flags)) return Verdict::kRefused;
   if (core_.pauses.scope() != PauseScope::kNone && is_paused(c, flags)) [[unlikely]] {
-    if (!awaits_controller(core_)) return postpone(c, Delay::kPause);
+    if (!awaits_controller(core_, c.db)) return postpone(c, Delay::kPause);
     // A cluster does not log messages, and a replica's clients cannot change its log.
     if (!core_.is_replica() && (cmd.flags & kCmdPubsub) == 0) {
       reject(c, p, "CLUSTERDOWN The cluster is down");
@@ -419,13 +419,13 @@ Delay Admission::find_write_delay(const Client& c, const Pending& p, uint64_t fl
       may_have_flag(c, command, flags, kCmdWrite) && !is_part_of_index_change(c, command)) {
     return Delay::kEndedClient;
   }
-  const bool is_gated = parts_.exports.any() && parts_.exports.gated(slot_of_request(c, p));
+  const bool is_gated = parts_.exports.any() && parts_.exports.gated(slot_of_request(core_, c, p));
   return is_gated || (!is_exempt && parts_.throttle.holds_write()) ? Delay::kThrottle : Delay::kNone;
 }
 
 bool Admission::waits_for_handover(const Client& c, const Pending& p, uint64_t flags) const {
   if (!parts_.exports.any_handover()) return false;
-  const int slot = slot_of_request(c, p);
+  const int slot = slot_of_request(core_, c, p);
   if (parts_.exports.hands_over(slot)) return true;
   // FLUSHALL and scripts, also inside a transaction, can write to slots that the request does not name.
   return (slot < 0 && (flags & kCmdWrite) != 0) || p.command->program != Program::kNone ||

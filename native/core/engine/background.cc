@@ -81,7 +81,7 @@ void Background::expire_all_due() {
     uint64_t cursor = 0;
     do {
       cursor = db.scan(KeyIndex::kExpiring, cursor, 0, last_slot, true, [&](const Entry* e) {
-        if (e->expire_ms() < ks.now_ms) ks.expire_if_due(db, ks.ref(e->key()), *e);
+        if (e->expire_ms() < ks.now_ms) ks.expire_if_due(db, ks.ref(db, e->key()), *e);
       });
     } while (cursor != 0);
   }
@@ -104,10 +104,30 @@ bool Background::run_long_command(uint64_t clients_us) {
   return more;
 }
 
+void Background::report_flush(int db) {
+  if (db < 0) {
+    flushed_all_ = true;
+    return;
+  }
+  // Only a slot that is moving can be of concern. One that is being imported is hidden.
+  const Database& flushed = core_.keyspace.db(db);
+  const auto report = [&](int slot) {
+    if (parts_.exports.any() || flushed.hidden(slot)) flushed_slots_.push_back(slot);
+  };
+  if (core_.keyspace.whole.contains(db) && !core_.search->indexes(db).empty())
+    return report(slot_of_whole_database(db));
+  for (int slot = flushed.next_with_dicts(0); slot < Database::kSlots;
+       slot = flushed.next_with_dicts(slot + 1)) {
+    if (!flushed.slot(slot)->keys.empty()) report(slot);
+  }
+}
+
 bool Background::run_slices(Commands commands) {
   const bool may_start = commands == Commands::kMayStart;
   DCHECK(core_.execution == nullptr);
-  if (std::exchange(flushed_, false)) core_.hooks->emit(FlushedEvent{});
+  if (std::exchange(flushed_all_, false)) core_.hooks->emit(FlushedEvent{});
+  if (!flushed_slots_.empty()) [[unlikely]]
+    core_.hooks->emit(FlushedEvent{std::exchange(flushed_slots_, {})});
   // The length of a slice depends on clients_us, the CPU time used since the previous slices ended. Counting
   // those slices, or time in which the thread was preempted, would lengthen slices on an idle server too.
   const uint64_t clients_us = slices_ended_cpu_us_ == 0 ? 0 : thread_cpu_us() - slices_ended_cpu_us_;
@@ -165,11 +185,11 @@ bool Background::run_slices(Commands commands) {
 bool Background::tier_wants_time() const { return parts_.tier != nullptr && parts_.tier->wants_time(); }
 
 bool Background::is_idle() const {
-  return !flushed_ && parts_.loading.is_idle() && !parts_.saves.any() && !snapshot_upkeep_.unfinished() &&
-         !parts_.sweeper.any() && !parts_.exports.any() && !parts_.eviction.running() &&
-         !core_.waiting.any_ready() && !expire_cycle_.wants_time() && !parts_.defrag.is_due(core_.mono_us) &&
-         !core_.tracking.to_broadcast() && parts_.sliced.is_idle() && core_.search->is_idle() &&
-         !tier_wants_time() && !parts_.limits.running() &&
+  return !flushed_all_ && flushed_slots_.empty() && parts_.loading.is_idle() && !parts_.saves.any() &&
+         !snapshot_upkeep_.unfinished() && !parts_.sweeper.any() && !parts_.exports.any() &&
+         !parts_.eviction.running() && !core_.waiting.any_ready() && !expire_cycle_.wants_time() &&
+         !parts_.defrag.is_due(core_.mono_us) && !core_.tracking.to_broadcast() && parts_.sliced.is_idle() &&
+         core_.search->is_idle() && !tier_wants_time() && !parts_.limits.running() &&
          (core_.compression == nullptr || !core_.compression->wants_time(core_.mono_us));
 }
 

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "engine/persistence/snapshot_upkeep.h"
 #include "keyspace/dict_upkeep.h"
@@ -53,9 +54,9 @@ class Background {
   [[nodiscard]] bool is_idle() const;
   // When between_turns() must run next, as mono_us(); 0: no deadline.
   [[nodiscard]] uint64_t due_us() const { return snapshot_upkeep_.due_us(); }
-  // Notes a flush, to be reported to the control plane between turns. The report cannot be immediate, because
-  // a load flushes on a fiber, which must not enter JavaScript.
-  void report_flush() { flushed_ = true; }
+  // Notes a flush (-1: of all databases), to be reported to the control plane between turns. The report
+  // cannot be immediate, because a load flushes on a fiber, which must not enter JavaScript.
+  void report_flush(int db);
 
  private:
   enum class Commands : uint8_t { kMayStart, kWait };
@@ -77,7 +78,8 @@ class Background {
   ReplicaKeyExpiry replica_keys_;
   SnapshotUpkeep snapshot_upkeep_;
   DictUpkeep dicts_;
-  bool flushed_ = false;
+  bool flushed_all_ = false;
+  std::vector<int> flushed_slots_;
   // thread_cpu_us() after the last slices, if a long command, eviction or snapshot upkeep is unfinished; else
   // 0.
   uint64_t slices_ended_cpu_us_ = 0;

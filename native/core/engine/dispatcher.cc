@@ -11,6 +11,7 @@
 #include "commands/json_marks.h"
 #include "engine/admission.h"
 #include "engine/cluster/redirect.h"
+#include "engine/cluster/slot_sweeper.h"
 #include "engine/memory/client_limits.h"
 #include "engine/memory/database_limits.h"
 #include "engine/replication/held_replies.h"
@@ -136,7 +137,7 @@ inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p
   // A tracking client has read the keys that its script reads, not those that the script declares.
   if (!kPlain && execution.client.tracking != nullptr &&
       (cmd.flags & (kCmdReadonly | kCmdSkipMonitor)) == kCmdReadonly) [[unlikely]] {
-    core.tracking.remember(execution.client, cmd, call.argv);
+    core.tracking.remember(execution.client, c.db, cmd, call.argv);
   }
   if (!kPlain && is_foreign_to_database(call, p, had_console_name) && c.blocked == Blocked::kNo)
       [[unlikely]] {
@@ -182,6 +183,7 @@ inline bool Dispatcher::run(Client& c, Pending& p, Origin origin, bool out_of_me
 
 template <bool kPlain>
 inline Dispatcher::Result Dispatcher::admit_and_dispatch(Client& c, Pending& p, Origin origin) {
+  locate(&p, kPlain || p.command == nullptr ? c.db : database_of(c, *p.command));
   c.reply.muted = !kPlain && (c.flags.reply_off || c.flags.reply_skip || origin != Origin::kClient);
   // A command that is rerun with its task's answer has already done its work, so it skips admission.
   const bool answered = c.resumed != nullptr && c.task != nullptr;
@@ -194,7 +196,7 @@ inline Dispatcher::Result Dispatcher::admit_and_dispatch(Client& c, Pending& p, 
     return {Executed::kPostponed, false};
   }
   if (!kPlain && core_.slot_stats.on()) [[unlikely]]
-    core_.slot_stats.slot = std::max(slot_of_request(c, p), SlotStats::kNoSlot);
+    core_.slot_stats.slot = std::max(slot_of_request(core_, c, p), SlotStats::kNoSlot);
   bool changed = false;
   if (!kPlain && c.transaction != nullptr && !p.command->has(Trait::kSkipsQueue)) {
     queue(c, p);
@@ -252,7 +254,10 @@ Executed Dispatcher::execute_plain(Client& c, Pending& p, DispatchBatch* batch) 
 
 void Dispatcher::prepare_logged(Pending* p) const {
   if (p->command != nullptr || p->request.argc == 0) return;
-  p->command = json::find_logged(core_.table, p->request.argv[0]);
+  const Slice name = p->request.argv[0];
+  // SlotSweeper logs this command even if rename-command has taken it from clients.
+  p->command =
+      name == Slice(kSweepCommand) ? core_.table.find_declared(name) : json::find_logged(core_.table, name);
   p->hash_first_key(core_.keyspace.clustered());
 }
 
@@ -291,6 +296,7 @@ void Dispatcher::replay(Client& c, Pending& p) {
   std::string error;
   c.reply.first_error = &error;
   c.last_command = p.command;
+  locate(&p, c.db);
   run(c, p, Origin::kFile, false);
   if (core_.tier != nullptr) parts_.tier->make_room();
   if (core_.compression != nullptr) core_.compression->run_in_load(core_.keyspace, core_.keyspace.db(c.db));
@@ -305,6 +311,7 @@ void Dispatcher::run_nested(Client& c, Pending& p) {
   c.flags.no_blocking = true;
   execution.depth++;
   if (p.hash == 0) p.hash_first_key(core_.keyspace.clustered());
+  locate(&p, c.db);
   if (core_.keyspace.limits_any_database() && execution.origin == Origin::kClient)
     parts_.limits.begin_command(execution.client, c.db, p);
   run_call(execution, c, p);

@@ -68,6 +68,11 @@ class Dispatcher {
     p->look_up(core_.table, hint);
     p->hash_first_key(core_.keyspace.clustered());
   }
+  // Makes the slot of a prepared request that of database `db`.
+  [[gnu::always_inline]] void locate(Pending* p, int db) const {
+    if (core_.keyspace.has_whole_slots() && p->hash != 0) [[unlikely]]
+      p->slot = key_slot(core_.keyspace.whole, db, p->first_key());
+  }
   // Follows prepare() for a request from a file or another server; see json::find_logged().
   void prepare_logged(Pending* p) const;
   Executed execute(Client& c, Pending& p);

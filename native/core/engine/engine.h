@@ -61,7 +61,7 @@ class Engine final : public Executor, private AofListener {
   BackgroundSaves saves{&core, {aof}};
   Eviction eviction{&core, {exports, held, latency, propagator, sliced, stream, tier}};
   DatabaseLimits limits{&core, {eviction, scripts}};
-  SlotSweeper sweeper{&core, &signals};
+  SlotSweeper sweeper{&core, {propagator}};
   SlotExports exports{&core, {admission}};
   Defragmenter defrag{&core.keyspace, search.get()};
   Scripts scripts{&core, {admission, dispatcher, limits, stats}};

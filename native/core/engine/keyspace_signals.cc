@@ -101,9 +101,7 @@ void KeyspaceSignals::publish_fields(Slice event, Slice key, std::span<const Sli
 }
 
 void KeyspaceSignals::flushed(int db) {
-  // Flushing an empty database takes nothing from a slot migration.
-  if (db >= 0 && core_.keyspace.db(db).all_keys() == 0) return;
-  if (core_.keyspace.clustered()) parts_.background.report_flush();
+  if (core_.keyspace.clustered()) parts_.background.report_flush(db);
 }
 
 void KeyspaceSignals::propagate_delete(Database& db, Slice key, bool lazy) {

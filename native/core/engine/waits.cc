@@ -61,7 +61,7 @@ void Waits::serve(const DbKey& key) {
     order = c->waits->order;
     const std::optional<std::string> group = awaited_group(*c);
     if (group && drained_groups.contains(*group)) continue;
-    const Entry* e = core_.keyspace.db(key.db).find(core_.keyspace.ref(key.name));
+    const Entry* e = core_.keyspace.db(key.db).find(core_.keyspace.ref(key.db, key.name));
     const bool exists = e != nullptr && !core_.keyspace.expired(*e);
     if (!exists && core_.waiting.keys_on_gone() == 0) return;
     if (!(exists && e->type() == c->waits->type) && !c->waits->unblock_on_gone) continue;
@@ -86,7 +86,7 @@ bool Waits::end(Client& c, WaitEnd how) {
   if (c.blocked != Blocked::kKeys) return false;
   const SavedRequest* request = c.blocked_in();
   if (core_.slot_stats.on() && !c.waits->places.empty()) {
-    const int slot = static_cast<int>(key_slot(c.waits->places.front().key->name));
+    const int slot = core_.keyspace.slot_of(c.db, c.waits->places.front().key->name);
     core_.slot_stats.add(
         slot, {.cpu_us = c.waits->run_ns / 1000, .bytes_in = request == nullptr ? 0 : request->wire_bytes()});
   }

@@ -41,7 +41,7 @@ void DefragScan::step_slot(Database& db, SlotDicts& dicts, uint64_t until_us) {
 
 void DefragScan::step_unfinished(Database& db, uint64_t until_us) {
   UnfinishedKey& key = unfinished_.back();
-  const EntrySlot slot = db.find_slot(keyspace_.ref(key.name));
+  const EntrySlot slot = db.find_slot(keyspace_.ref(db, key.name));
   const uint64_t hits = relocator.hits;
   const bool more =
       slot && may_scan_collection(*slot.get()) && scan_collection(slot.get(), key.cursor, until_us);

@@ -143,7 +143,7 @@ ExpireCycle::End ExpireCycle::run_keys(uint64_t start, uint64_t limit_us) {
               const int64_t ttl = e->expire_ms() - ks_.now_ms;
               sampled++;
               if (ttl < 0) {
-                ks_.delete_expired(db, ks_.ref(e->key()));
+                ks_.delete_expired(db, ks_.ref(db, e->key()));
                 expired++;
               } else if (ttl > 0) {
                 ttl_sum += ttl;
@@ -189,7 +189,7 @@ void ReplicaKeyExpiry::run() {
     if (it == keys.end()) it = keys.begin();
     cursor_ = *it;
     Database& db = ks_.db(cursor_.first);
-    const KeyRef k = ks_.ref(cursor_.second);
+    const KeyRef k = ks_.ref(db, cursor_.second);
     const Entry* e = db.find(k);
     const bool has_deadline = e != nullptr && e->expire_ms() != kNoExpiry;
     const bool due = has_deadline && ks_.now_ms > e->expire_ms();

@@ -53,7 +53,7 @@ size_t Keyspace::expire_fields(Database& db, size_t max, bool* looked) {
   *looked = db.hash_deadlines_.take_before(now_ms, &e, 1) == 1;
   if (!*looked) return 0;
   const std::string key = e->key().str();
-  const KeyRef k = ref(key);
+  const KeyRef k = ref(db, key);
   const bool is_held = hold_.holder != nullptr && hold_.holder->is_using(*e);
   if (db.hidden(k.slot) || is_held) {
     hash_set_filed_ms(e->collection(), is_held ? now_ms : now_ms + kHiddenRetryMs);

@@ -187,7 +187,7 @@ void Keyspace::changing_during_hold(const Database& db, const Entry& e) const {
 
 void Keyspace::store_held_target(const Collection& c, size_t booked) {
   auto* const e = const_cast<Entry*>(hold_.target);
-  const int slot = ref(e->key()).slot;
+  const int slot = slot_of(hold_.target_db->id(), e->key());
   e->set_collection(c);
   hold_.target_db->rebook(slot, booked, value_charge(*e));
   if (may_be_indexed(*e)) reindex_hash(*hold_.target_db, slot, e);
@@ -288,7 +288,7 @@ const Entry* Keyspace::random_entry(Database& db, Rng& rng) {
     const Entry* e = d->keys.random(rng);
     if (!expired(*e)) return e;
     // Every key may be expired but undeletable, so give up eventually.
-    if (expire_if_due(db, ref(e->key()), *e) == Expiry::kHidden && --tries == 0) return e;
+    if (expire_if_due(db, ref(db, e->key()), *e) == Expiry::kHidden && --tries == 0) return e;
   }
   return nullptr;
 }
@@ -339,8 +339,12 @@ size_t Keyspace::evictable_keys(KeyIndex from) const {
 bool Keyspace::may_evict(const Entry& e, KeyIndex from) const {
   if (from == KeyIndex::kExpiring && e.expire_ms() == kNoExpiry) return false;
   if (!protects_any_database()) return true;
-  const KeyRef k = ref(e.key());
-  return std::ranges::none_of(dbs_, [&](const auto& d) { return d->is_protected() && d->find(k) == &e; });
+  const KeyRef k = ref(0, e.key());
+  return std::ranges::none_of(dbs_, [&](const auto& d) {
+    if (!d->is_protected()) return false;
+    const int slot = has_whole_slot(d->id()) ? slot_of_whole_database(d->id()) : k.slot;
+    return d->find(KeyRef(k.key, k.hash, slot)) == &e;
+  });
 }
 
 uint32_t Keyspace::initial_access() const {

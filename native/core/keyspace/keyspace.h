@@ -118,9 +118,19 @@ class Keyspace : public AccessContext {
   [[nodiscard]] int databases() const { return static_cast<int>(dbs_.size()); }
   [[nodiscard]] bool clustered() const { return clustered_; }
 
-  [[nodiscard]] KeyRef ref(Slice key) const {
-    return {key, hash_bytes(key), clustered_ ? static_cast<int>(key_slot(key)) : 0};
+  // Whether some databases, or this one, keep all their keys in one slot of a cluster.
+  [[nodiscard]] bool has_whole_slots() const { return clustered_ && whole.any(); }
+  [[nodiscard]] bool has_whole_slot(int db) const { return clustered_ && whole.contains(db); }
+  // Cluster mode: the whole database whose keys are in the slot; -1 if there is none.
+  [[nodiscard]] int whole_database_in(int slot) const {
+    const int db = slot_of_whole_database(slot);
+    return db < databases() && whole.contains(db) ? db : -1;
   }
+
+  // 0 outside cluster mode.
+  [[nodiscard]] int slot_of(int db, Slice key) const { return clustered_ ? key_slot(whole, db, key) : 0; }
+  [[nodiscard]] KeyRef ref(int db, Slice key) const { return {key, hash_bytes(key), slot_of(db, key)}; }
+  [[nodiscard]] KeyRef ref(const Database& db, Slice key) const { return ref(db.id(), key); }
 
   AccessContext& access() { return *this; }
 
@@ -165,7 +175,7 @@ class Keyspace : public AccessContext {
   void expedite(Database& db, Slice key) {
     if (!snapshots_.active()) [[likely]]
       return;
-    const KeyRef k = ref(key);
+    const KeyRef k = ref(db, key);
     if (const EntrySlot slot = db.find_slot(k); slot && is_due_for_snapshot(db, k, *slot.get()))
       Snapshots::before_undoable_change(*db.slot(k.slot), slot.get());
   }

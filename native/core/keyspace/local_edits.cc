@@ -18,7 +18,7 @@ bool LocalEdits::keep_original(const KeyWriter& key) {
 void LocalEdits::undo() {
   set_observing(false);
   for (const auto& [id, original] : std::exchange(originals_, {})) {
-    KeyWriter key(ks_, ks_.db(id.db), ks_.ref(id.name), Lookup::kRaw);
+    KeyWriter key(ks_, ks_.db(id.db), ks_.ref(id.db, id.name), Lookup::kRaw);
     if (!key.exists()) {
       value_destroy(original);
       continue;

@@ -32,7 +32,7 @@ class SlotDeletion {
       // The scan wraps around until the dict is empty, since keys may have been added meanwhile.
       cursor_ = dicts->keys.scan(cursor_, [&](const Entry* e) { found.push_back(e->key().str()); });
       for (const std::string& key : found) {
-        KeyWriter writer(ks, db, ks.ref(key), Lookup::kRaw);
+        KeyWriter writer(ks, db, ks.ref(db, key), Lookup::kRaw);
         if (!writer.exists()) continue;
         writer.remove(lazy);
         declare(writer);

@@ -425,10 +425,10 @@ inline KeyRef Call::key(int i) const {
   DCHECK(is_checked_and_routed(command, argv, i));
   const Slice k = arg(i);
   if (i == command.first_key && first_key.is_known()) [[likely]] {
-    DCHECK(first_key.ref(k).slot == core.keyspace.ref(k).slot);
+    DCHECK(first_key.ref(k).slot == core.keyspace.slot_of(client.db, k));
     return first_key.ref(k);
   }
-  return {k, hash_bytes(k), core.keyspace.clustered() ? static_cast<int>(key_slot(k)) : 0};
+  return core.keyspace.ref(client.db, k);
 }
 
 }  // namespace kvasir

@@ -128,7 +128,7 @@ struct TurnEvent {
 };
 
 struct FlushedEvent {
-  std::optional<int> slot;
+  std::optional<std::vector<int>> slots;
 };
 
 using EventVariant = std::variant<

@@ -139,7 +139,7 @@ TEST(moves_between_random_commands_change_no_reply) {
   for (Store* store : {&moved, &still}) {
     Keyspace& ks = store->core.keyspace;
     EntryDict::ConstIterator expiring(ks.db(0).slot(0)->expires);
-    while (const Entry* e = expiring.next()) CHECK(ks.db(0).find(ks.ref(e->key())) == e);
+    while (const Entry* e = expiring.next()) CHECK(ks.db(0).find(ks.ref(0, e->key())) == e);
     ks.now_ms += 1'000'000;
     for (bool looked = true; looked;) ks.expire_fields(ks.db(0), 100, &looked);
     CHECK_EQ(ks.db(0).dated_hashes(), 0U);
@@ -168,7 +168,7 @@ TEST(a_key_may_be_replaced_while_it_is_unfinished) {
         while (scan.key_hits == finished) CHECK(scan.step(0));
         Sha1::Digest copy{}, original{};
         value_mix(*store.entry("k"), &copy);
-        value_mix(*ks.db(1).find(ks.ref(second)), &original);
+        value_mix(*ks.db(1).find(ks.ref(1, second)), &original);
         CHECK(copy == original);
       }
     }
@@ -191,7 +191,7 @@ TEST(shared_buffers_and_open_collections_stay) {
   fill(store, 200);
   Keyspace& ks = store.core.keyspace;
   ConstStrRef reply(store.entry("string:31")->buffer()->retain());
-  auto walk = value_open_walk(*raw_entry(ks, ks.db(0), ks.ref("set")), 1);
+  auto walk = value_open_walk(*raw_entry(ks, ks.db(0), ks.ref(0, "set")), 1);
   const StrBuf* const buffer = reply.get();
   const void* const set = store.entry("set")->pointer<void>();
   store.forced_pass();

@@ -46,7 +46,7 @@ bool edit_aborts(F&& edit) {
     b.run("SADD s a b");
     Keyspace& ks = b.core.keyspace;
     {
-      KeyWriter key(ks, ks.db(0), ks.ref("s"));
+      KeyWriter key(ks, ks.db(0), ks.ref(0, "s"));
       edit(ks, key);
     }
     _exit(0);
@@ -67,7 +67,7 @@ TEST(misuse_aborts) {
     set_remove(&key.edit(), "a");
     key.unchanged();
   }));
-  CHECK(edit_aborts([](Keyspace& ks, KeyWriter&) { const KeyWriter again(ks, ks.db(0), ks.ref("s")); }));
+  CHECK(edit_aborts([](Keyspace& ks, KeyWriter&) { const KeyWriter again(ks, ks.db(0), ks.ref(0, "s")); }));
 }
 
 TEST(a_writer_survives_table_growth) {
@@ -75,8 +75,8 @@ TEST(a_writer_survives_table_growth) {
   Keyspace& ks = b.core.keyspace;
   b.run("SADD s a");
   {
-    KeyWriter existing(ks, ks.db(0), ks.ref("s"));
-    KeyWriter missing(ks, ks.db(0), ks.ref("new"), Lookup::kUpsert);
+    KeyWriter existing(ks, ks.db(0), ks.ref(0, "s"));
+    KeyWriter missing(ks, ks.db(0), ks.ref(0, "new"), Lookup::kUpsert);
     for (int i = 0; i < 500; i++) b.run("SET k" + std::to_string(i) + " v");
     b.signals.events.clear();
     set_remove(&existing.edit(), "a");

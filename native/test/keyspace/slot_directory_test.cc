@@ -47,7 +47,7 @@ TEST(slots_and_databases_are_drawn_by_their_numbers_of_keys) {
   Signals signals;
   Keyspace ks(200, true, &signals);
   const auto add = [&](int db, const std::string& key) {
-    put_key(ks, ks.db(db), ks.ref(key), Entry::make_string(key, "v"));
+    put_key(ks, ks.db(db), ks.ref(db, key), Entry::make_string(key, "v"));
   };
   // Half of the keys are in one database, and half of those in one slot.
   for (int i = 0; i < 1000; i++) {
@@ -75,7 +75,7 @@ TEST(the_oldest_keys_of_many_databases_go_first_and_all_go_in_the_end) {
   for (int i = 0; i < kKeys; i++) {
     const std::string key = std::to_string(i);
     Entry* const e = Entry::make_string(key, "v");
-    put_key(ks, ks.db(i * ks.databases() / kKeys), ks.ref(key), e);
+    put_key(ks, ks.db(i * ks.databases() / kKeys), ks.ref(i * ks.databases() / kKeys, key), e);
     e->set_lru(static_cast<uint32_t>(i));
   }
   EvictionSampler sampler(&ks);

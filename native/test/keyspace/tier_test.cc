@@ -17,7 +17,7 @@ struct TieredKeys {
   void add(int db, int from, int to) {
     for (int i = from; i < to; i++) {
       const std::string key = std::to_string(i);
-      put_key(ks, ks.db(db), ks.ref(key), Entry::make_string(key, value_of(i)));
+      put_key(ks, ks.db(db), ks.ref(db, key), Entry::make_string(key, value_of(i)));
     }
   }
   void run_lap() {
@@ -80,7 +80,7 @@ TEST(regions_are_reused_while_the_background_thread_frees_records) {
   CHECK(t.file->stats.written_bytes > 2 * t.file->capacity());
   CHECK_EQ(t.file->cold_keys(), size_t{1000});
   for (int i = 0; i < 1000; i++)
-    CHECK(t.ks.db(1).find(t.ks.ref(std::to_string(i)))->string_value(nullptr) ==
+    CHECK(t.ks.db(1).find(t.ks.ref(1, std::to_string(i)))->string_value(nullptr) ==
           Slice(TieredKeys::value_of(i)));
   CHECK_EQ(t.file->cold_bytes(), size_t{0});
 }

@@ -36,7 +36,7 @@ class SearchFixture {
     Collection hash = hash_make_big(fields.size());
     for (const auto& [field, value] : fields)
       hash_set(&hash, limits, field, {value, nullptr}, kNoExpiry, false, {});
-    KeyWriter key(keyspace, keyspace.db(0), keyspace.ref(name), Lookup::kRaw);
+    KeyWriter key(keyspace, keyspace.db(0), keyspace.ref(0, name), Lookup::kRaw);
     key.set(Entry::make_collection(name, Type::kHash, hash, deadline));
     key.changed_without_event();
     live.note_change(name);

@@ -4,10 +4,15 @@
  */
 import { hash, randomBytes } from 'node:crypto';
 import type { Slots } from '../../base/slots.js';
+import { NO_WHOLE_DATABASE } from '../../base/whole-databases.js';
 import { BackupError } from '../store/store.js';
 
-/** Format 2 adds `database`. Only manifests with that field have it, so that earlier releases refuse just those. */
-const FORMAT = 2;
+/**
+ * Format 2 adds `database`, and 3 the setting `first-whole-database`. Only manifests with those have these formats, so that
+ * earlier releases refuse just them.
+ */
+const FORMAT = 3;
+export const FIRST_WHOLE = 'first-whole-database';
 export const MANIFEST = 'manifest.json';
 export const CHAIN_NAME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-[0-9a-f]{12}$/;
 /** The only files that retention deletes. */
@@ -22,7 +27,7 @@ export const CLOCK_JUMP_MS = 60_000;
 /** How late the next snapshot may be before the time since the last one counts as a gap. */
 const SNAPSHOT_SLACK_MS = 60_000;
 /** How encodeManifest() begins. */
-const ENVELOPE = /^\{"format":1,"sha256":"(\w{64})","chain":/;
+const ENVELOPE = /^\{"format":[13],"sha256":"(\w{64})","chain":/;
 
 export interface Origin {
   readonly kind: 'server' | 'group' | 'cluster';
@@ -143,7 +148,7 @@ export const startOfChain = (name: string): number =>
 export const formatTime = (time: number): string => new Date(time).toISOString().replace(/\.\d+/, '');
 
 export function encodeManifest(chain: Manifest): Buffer {
-  const format = chain.database === undefined ? 1 : FORMAT;
+  const format = FIRST_WHOLE in chain.settings ? 3 : chain.database === undefined ? 1 : 2;
   return Buffer.from(`${JSON.stringify({ format, sha256: sha256(JSON.stringify(chain)), chain })}\n`);
 }
 
@@ -206,7 +211,14 @@ function decodeWithoutParts(bytes: Buffer, name: string): ChainSummary | null {
 const hasLists = ({ follows, spans, peers, flushes, indexes }: Manifest): boolean =>
   [follows, spans, peers, flushes, indexes].every(Array.isArray);
 
-/** Whether a manifest records this parameter. Apart from those of tier-settings.ts, a restore applies no others. */
+/** The settings that record which databases of a cluster are whole. */
+export const wholeSettings = (firstWhole: number): Record<string, string> =>
+  firstWhole === NO_WHOLE_DATABASE ? {} : { [FIRST_WHOLE]: `${firstWhole}` };
+
+export const firstWholeOf = ({ settings }: Coverage): number =>
+  Number(settings[FIRST_WHOLE] ?? NO_WHOLE_DATABASE);
+
+/** Whether a manifest records this parameter. Apart from FIRST_WHOLE and those of tier-settings.ts, a restore applies no others. */
 export function affectsLoading(parameter: string): boolean {
   return /^((cluster-)?databases|proto-max-bulk-len|js-functions-enabled|value-compression|script-memory-limit|(module|aof-json)-dialect|(json\.|bf\.|stream-node-|hll-).+|\w+-max-(listpack|intset)-\w+)$/.test(
     parameter,

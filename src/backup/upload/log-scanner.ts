@@ -1,4 +1,5 @@
 /** Finds the timestamps and the flushes in AOF bytes that arrive in pieces. It keeps no argument but short ones. */
+import { SWEEP_COMMAND } from '../../native/constants.js';
 import { DamageError } from '../archive/chain-reader.js';
 import type { Boundary, Flush, Mark } from '../archive/manifest.js';
 
@@ -116,8 +117,8 @@ export class LogScanner {
     if (this.#expected === 'database') this.#db = Number(bytes.toString('latin1', at, at + length));
     const initial = bytes[at]! | 0x20;
     const mayMatter = length === 'select'.length || initial === E || initial === F || initial === M;
-    const name =
-      this.#expected === 'name' && mayMatter ? bytes.toString('latin1', at, at + length).toLowerCase() : '';
+    const word = this.#expected === 'name' && mayMatter ? bytes.toString('latin1', at, at + length) : '';
+    const name = word === SWEEP_COMMAND ? '' : word.toLowerCase();
     this.#expected = name === 'select' ? 'database' : 'other';
     if (name === 'multi') this.#transactionOffset = this.#commandOffset;
     else if (name === 'exec') this.#transactionOffset = null;

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { listParts, neededParts, readManifest, readParts } from '../../backup/archive/chain-reader.js';
-import type { Part } from '../../backup/archive/manifest.js';
+import { FIRST_WHOLE, type Part } from '../../backup/archive/manifest.js';
 import { recordedTier } from '../../backup/archive/tier-settings.js';
 import type { Piece } from '../../backup/archive/timeline.js';
 import type { Store } from '../../backup/store/store.js';
@@ -71,11 +71,15 @@ export async function replay<T>(
   const directory = mkdtempSync(join(context.scratch, 'chain-'));
   if (chain.kind === 'cluster') {
     const slots = span.slots.map(([first, last]) => `${first}-${last}`).join(' ');
-    writeFileSync(
-      join(directory, 'nodes.conf'),
-      `${chain.id} :0@0 myself,master - 0 0 0 connected ${slots}\n`,
-    );
+    let nodes = `${chain.id} :0@0 myself,master - 0 0 0 connected ${slots}\n`;
     lines.push(['cluster-enabled', 'yes']);
+    const { [FIRST_WHOLE]: firstWhole, 'cluster-databases': count } = chain.settings;
+    if (firstWhole !== undefined) {
+      // The log's slot migrations and FLUSHSLOT must find each key in the slot that it had.
+      nodes += `vars databases ${count} firstWholeDatabase ${firstWhole}\n`;
+      lines.push([FIRST_WHOLE, firstWhole], ['durable-replication', 'yes']);
+    }
+    writeFileSync(join(directory, 'nodes.conf'), nodes);
   }
   report.step(`Loading chain ${chain.name}`);
   const recorded = recordedTier(chain);

@@ -3,7 +3,7 @@
 import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { readManifest } from '../../backup/archive/chain-reader.js';
-import { ALL_SLOTS } from '../../backup/archive/manifest.js';
+import { ALL_SLOTS, firstWholeOf } from '../../backup/archive/manifest.js';
 import { recordedTier } from '../../backup/archive/tier-settings.js';
 import type { Piece } from '../../backup/archive/timeline.js';
 import { fromUtf8 } from '../../base/bytes.js';
@@ -11,9 +11,10 @@ import { counted } from '../../base/counted.js';
 import { globMatch } from '../../base/glob.js';
 import { subtract } from '../../base/slots.js';
 import { syncDirectory } from '../../base/sync-directory.js';
+import { isWholeDatabase } from '../../base/whole-databases.js';
 import { ToolError } from '../../client/errors.js';
+import { keySlot } from '../../client/key-slot.js';
 import { SlotSet } from '../../cluster/view/slot-set.js';
-import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { markOfSnapshot, recordName } from '../../persistence/choice/facts.js';
 import { covers, formatRecord } from '../../persistence/choice/record.js';
@@ -333,15 +334,19 @@ async function replayAll(
     const slots = new SlotSet();
     for (const [first, last] of piece.slots) slots.addRange(first, last);
     const hasAllSlots = subtract(ALL_SLOTS, piece.slots).length === 0;
+    const firstWhole = firstWholeOf(await readManifest(job.store, piece.chain.name));
+    const ownsKey = (db: number, key: string) => hasAllSlots || slots.has(keySlot(firstWhole, db, key));
     const keeps = ({ kind, db, key, data }: DataRecord): boolean => {
       if (databases !== null && (kind === 'library' || !databases.includes(db))) return false;
       if (kind === 'key' || kind === 'unsupported-key') {
         if (patterns !== undefined && !patterns.some((pattern) => globMatch(pattern, key))) return false;
-        if (hasAllSlots || slots.has(openAddon().keySlot(key))) return true;
+        if (ownsKey(db, key)) return true;
         if (isUndoCopy(piece.chain)) strays.add(describeKey({ db, key }));
         return false;
       }
       if (patterns !== undefined || kind === 'slot-import') return false;
+      // Another shard has the indexes of a whole database only while that is moving.
+      if (kind === 'index' && isWholeDatabase(firstWhole, db)) return ownsKey(db, '');
       if (kind !== 'library') return true;
       // Shards may have different versions of a library. The first piece is the newest.
       const library = data.toString('latin1');

@@ -34,7 +34,7 @@ export function newNaming(ttlSeconds: number): Naming {
   const addon = openAddon();
   const tags = new Array<string>(SLOTS);
   for (const a of TAG_LETTERS)
-    for (const b of TAG_LETTERS) for (const c of TAG_LETTERS) tags[addon.keySlot(a + b + c)] ??= a + b + c;
+    for (const b of TAG_LETTERS) for (const c of TAG_LETTERS) tags[addon.hashSlot(a + b + c)] ??= a + b + c;
   return { prefix: `kvasir-benchmark:${randomBytes(4).toString('hex')}:`, ttlSeconds, tags };
 }
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Address } from '../../client/address.js';
 import { formatSlots } from '../../client/cluster/node-state.js';
 import { ClusterView, type Member, reopen } from '../../client/cluster/view.js';
+import { readWholeLayout } from '../../client/cluster/whole-databases.js';
 import { Connection } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { downloadRdb } from '../../client/rdb-download.js';
@@ -37,8 +38,10 @@ export function runBackup(context: Context, seed: Address, given: string): Promi
     });
     const kept = foreignIndex(view, join(directory, INDEX));
     const keptFile = join(directory, `nodes-${stamp}.json`);
+    const layout = await readWholeLayout(view.members);
+    const whole = layout && { first_whole_database: layout.firstWhole };
     const nodes = JSON.stringify(
-      view.members.map((member) => describeNode(member, errors)),
+      view.members.map((member) => ({ ...describeNode(member, errors), ...whole })),
       null,
       2,
     );

@@ -1,10 +1,11 @@
 /**
  * `kvasir cluster form`: makes a list of nodes one cluster, for orchestrators that run it at every deployment. It may be
- * repeated and interrupted. Once the cluster exists, it never assigns a slot.
+ * repeated and interrupted. Once the cluster has several nodes, it never assigns a slot.
  */
 
 import { counted } from '../../base/counted.js';
 import { Deadline } from '../../base/deadline.js';
+import { countOf, SLOTS, subtract } from '../../base/slots.js';
 import { sleep } from '../../base/timers.js';
 import type { Address } from '../../client/address.js';
 import { noMajorityAdvice, readController } from '../../client/cluster/controller.js';
@@ -49,6 +50,7 @@ export async function runForm(
     const occupied = await Promise.all(nodes.map(({ connection }) => hasKeys(connection)));
     const remaining = occupied.includes(true) ? null : remainingCreation(nodes, plan);
     if (remaining === null) {
+      await assignRemainingSlots(context, nodes, occupied);
       await completeCluster(context, nodes, replicas);
     } else {
       await showPlan(context, nodes, plan);
@@ -89,6 +91,20 @@ async function waitForNodes(
       printed = error.message;
     }
   }
+}
+
+/** A standalone server that was restarted as a cluster node has claimed only the slots of its keys. */
+async function assignRemainingSlots(
+  { report, dryRun }: Context,
+  nodes: readonly Member[],
+  occupied: readonly boolean[],
+): Promise<void> {
+  const [node, ...others] = nodes.filter((one, i) => occupied[i] || !isAlone(one));
+  if (node === undefined || others.length > 0 || node.lines.length > 1 || !occupied.includes(true)) return;
+  const slots = subtract([[0, SLOTS - 1]], node.slots.ranges());
+  if (slots.length === 0) return;
+  report.step(`${node.name} has keys, and gets the remaining ${counted(countOf(slots), 'slot')}`);
+  if (!dryRun) await node.connection.ask(['CLUSTER', 'ADDSLOTSRANGE', ...slots.flat()]);
 }
 
 /** Adds the empty nodes to the cluster of the other listed nodes, and gives them their roles. */

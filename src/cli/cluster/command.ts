@@ -20,6 +20,7 @@ import { runCreate } from './command-create.js';
 import { runFix } from './command-fix.js';
 import { runForm } from './command-form.js';
 import { IMPORT_HELP, type ImportOptions, runClusterImport } from './command-import.js';
+import { runMoveDatabase } from './command-move-database.js';
 import { runAddNode, runDelNode } from './command-nodes.js';
 import {
   DEFAULT_SAMPLE_KEYS,
@@ -51,6 +52,7 @@ Examples:
   kvasir cluster rebalance 10.0.0.1:6379 --use-empty
   kvasir cluster reshard 10.0.0.1:6379 --from all --to 10.0.0.4:6379 --slots 100
   kvasir cluster rebalance 10.0.0.1:6379 --by memory --dry-run
+  kvasir cluster move-database 10.0.0.1:6379 --db 7 --to 10.0.0.4:6379
   kvasir cluster restart 10.0.0.1:6379 --command 'ssh {host} systemctl restart kvasir'
   kvasir cluster restore 10.0.0.1:6379 backups/monday
 `;
@@ -211,6 +213,18 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
           to: options.to,
           slots: options.slots,
         });
+      }),
+    );
+
+  withSeed(add('move-database', 'move a whole database to another shard', true))
+    .requiredOption('-n, --db <number>', 'the database', count)
+    .requiredOption('--to <node>', 'target primary (id or host:port)')
+    .addOption(planFileOption())
+    .addOption(new Option('-y, --yes').hideHelp())
+    .action(
+      onSeed((context, seed, { db, to, planFile }: { db: number; to: string; planFile?: string }) => {
+        const atomic = { legacy: false, pipeline: 1, migrateTimeoutMs: 0, replace: false };
+        return runMoveDatabase(context, seed, { ...atomic, resume: false, planFile, confirm: false, db, to });
       }),
     );
 
@@ -377,13 +391,16 @@ interface PlanFlags extends KeyOptions {
   readonly planFile?: string;
 }
 
+const planFileOption = (): Option =>
+  new Option(
+    '--plan-file <file>',
+    'where to keep the plan until it is finished (default: in ~/.local/state/kvasir/plans)',
+  );
+
 function moving(command: Command): Command {
   return keyOptions(
     command
-      .option(
-        '--plan-file <file>',
-        'where to keep the plan until it is finished (default: in ~/.local/state/kvasir/plans)',
-      )
+      .addOption(planFileOption())
       .option('--legacy', 'move key by key with MIGRATE instead of atomically with CLUSTER MIGRATESLOTS'),
   );
 }

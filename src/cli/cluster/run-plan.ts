@@ -6,9 +6,10 @@
 import { counted } from '../../base/counted.js';
 import { errorCode } from '../../base/errno.js';
 import type { Address } from '../../client/address.js';
-import type { Move } from '../../client/cluster/node-state.js';
+import { formatSlots, type Move } from '../../client/cluster/node-state.js';
 import { compareSettings, databaseProblem } from '../../client/cluster/settings.js';
 import { ClusterView } from '../../client/cluster/view.js';
+import { databasesIn, readWholeLayout } from '../../client/cluster/whole-databases.js';
 import { ToolError } from '../../client/errors.js';
 import { runningMigrations } from '../../client/moves/atomic.js';
 import { MoveRoom } from '../../client/moves/move-room.js';
@@ -150,11 +151,19 @@ async function approve(
   view: ClusterView,
   moves: readonly Move[],
   room: MoveRoom,
-  { confirm }: PlanOptions,
+  { confirm, legacy }: PlanOptions,
 ): Promise<boolean> {
   const { report } = context;
   report.step(`Plan for moving ${counted(totalSlots(moves), 'slot')}:`);
-  for (const move of moves) report.line(`  ${describeMove(move)}`);
+  const layout = await readWholeLayout(view.members);
+  for (const move of moves) {
+    report.line(`  ${describeMove(move)}`);
+    const databases = databasesIn(layout, move);
+    if (databases.length === 0) continue;
+    report.line(`    with the whole database${databases.length > 1 ? 's' : ''} ${formatSlots(databases)}`);
+    if (legacy)
+      throw new ToolError('Nothing was moved: a whole database cannot move key by key. Leave out --legacy.');
+  }
   for (const text of room.notes) report.line(`  ${text}`);
   const { errors, warnings } = await compareSettings(view.members);
   for (const text of [...errors, ...warnings, ...room.warnings]) report.warning(text);

@@ -1,10 +1,12 @@
 /** `kvasir cli --delete`: deletes the keys that match a pattern, with SCAN and UNLINK on every primary. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { monotonicMs } from '../../base/clock.js';
 import { counted } from '../../base/counted.js';
 import { parseInfo } from '../../base/info-text.js';
 import { printable, startOf } from '../../base/printable.js';
 import { ReplyError } from '../../base/reply-reader.js';
+import { asRedirection } from '../../base/whole-databases.js';
 import { type Address, parseAddress } from '../../client/address.js';
 import type { Connection } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
@@ -154,15 +156,17 @@ async function confirm(): Promise<boolean> {
 }
 
 function explain({ code, message }: ReplyError): string {
-  if (['MOVED', 'ASK', 'TRYAGAIN'].includes(code)) return `a slot is moving or has moved (${message})`;
+  if (/^(MOVED|ASK|TRYAGAIN) /.test(asRedirection(message)))
+    return `a slot is moving or has moved (${message})`;
   return code === 'READONLY' ? `it is a replica now (${message})` : message;
 }
 
+/** The keys of one group share a slot in any database. */
 function groupBySlot(keys: readonly string[]): string[][] {
   const addon = openAddon();
   const slots = new Map<number, string[]>();
   for (const key of keys) {
-    const slot = addon.keySlot(key);
+    const slot = addon.hashSlot(key);
     if (!slots.get(slot)?.push(key)) slots.set(slot, [key]);
   }
   return [...slots.values()];

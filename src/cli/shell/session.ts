@@ -2,7 +2,9 @@
  * Runs one command at a time and prints what the server sends. The user, database and protocol carry over to the next
  * connection after a redirect or a disconnection. A command whose reply was lost is never sent again.
  */
+
 import { ReplyError } from '../../base/reply-reader.js';
+import { asRedirection } from '../../base/whole-databases.js';
 import { type Address, formatAddress, parseAddress } from '../../client/address.js';
 import { type Access, type Argument, Connection } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
@@ -183,7 +185,7 @@ export class Session {
     if (!this.#settings.followRedirects || !(frame instanceof ReplyError)) return null;
     if (this.#watching || this.#queued?.length || this.streaming) return null;
     const [, kind, slot = '', endpoint = ''] =
-      /^(MOVED|ASK|REDIRECT) (?:(\d+) )?(\S+)$/.exec(frame.message) ?? [];
+      /^(MOVED|ASK|REDIRECT) (?:(\d+) )?(\S+)$/.exec(asRedirection(frame.message)) ?? [];
     const address = parseAddress(/^:\d+$/.test(endpoint) ? this.#settings.address.host + endpoint : endpoint);
     return address === null ? null : { ask: kind === 'ASK', slot, address };
   }

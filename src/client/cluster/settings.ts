@@ -29,7 +29,7 @@ const COMMON = [
 ];
 const SHARED = {
   cluster: {
-    must: ['cluster-databases', 'tls-cluster'],
+    must: ['cluster-databases', 'first-whole-database', 'tls-cluster'],
     should: [...COMMON, 'cluster-require-full-coverage'],
   },
   group: { must: ['databases', 'tls-cluster'], should: [...COMMON, 'maxmemory'] },
@@ -102,6 +102,7 @@ export async function databaseProblem(
 /** The value on a server that predates the parameter, or was built without it. */
 const IMPLIED: Readonly<Record<string, string>> = {
   'cluster-databases': '1',
+  'first-whole-database': '-1',
   [LIMITS]: '',
   'noeviction-databases': '',
   'tls-cluster': 'no',

@@ -1,6 +1,7 @@
 /** The administrative CLUSTER commands of a durable cluster. Most become requests to the controller. */
 import { isIP } from 'node:net';
 import { randomId } from '../../base/node-id.js';
+import { type DatabaseLayout, wholeDatabaseIn } from '../../base/whole-databases.js';
 import type { Command } from '../../controller/metadata/changes.js';
 import { Draft } from '../../controller/metadata/draft.js';
 import { decideCommand } from '../../controller/metadata/rules.js';
@@ -20,6 +21,7 @@ export interface CommandHost {
   readonly world: BusWorld;
   readonly view: ClusterView;
   readonly node: ControllerNode;
+  readonly databases: DatabaseLayout | undefined;
   /** The open slots or the `durability` variable have changed. */
   saveNow(): void;
 }
@@ -139,9 +141,13 @@ export class ControllerCommands implements TopologyCommands {
   }
 
   checkSetSlot(slot: number, order: SetSlot, fromPrimary: boolean): Refusal {
-    const { view, world } = this.host;
+    const { view, world, databases } = this.host;
     // Our state may be ahead of our primary's log, or behind it.
     if (fromPrimary) return null;
+    const opens = order.action === 'migrating' || order.action === 'importing';
+    const db = opens && databases ? wholeDatabaseIn(databases, slot) : null;
+    if (db !== null)
+      return `Slot ${slot} has the whole database ${db}, which cannot move key by key. Use CLUSTER MIGRATESLOTS`;
     return checkOpenSlot(view, slot, order, world.keysInSlot(slot) > 0) ?? this.#refuseUnlessLeading();
   }
 

@@ -1,5 +1,7 @@
 /** Atomic slot migration in a durable cluster: the handover is one entry of the log. */
 
+import { wholeDatabasesWhere } from '../../base/whole-databases.js';
+import { commonDatabases } from '../../controller/metadata/database-rules.js';
 import type { ControllerNode } from '../../controller/node/controller-node.js';
 import type { MigrationBus, Turns } from '../migration/world.js';
 import type { Projection } from './projection.js';
@@ -15,6 +17,16 @@ export function controllerMigration(node: ControllerNode, view: Projection, turn
       // The migration's entries in the log could not commit, and would hold all reads.
       const isBelowMinimum = role.stance.kind === 'primary' && role.stance.primary.isBelowMinimum;
       return isBelowMinimum ? 'This node has fewer replicas in sync than min-replicas-to-write.' : null;
+    },
+    targetRefusal: (target, slots) => {
+      const { state, myself: own } = store;
+      const [shard, layout] = [state.shardOf(target), own?.description.databases];
+      if (shard === undefined || layout === undefined) return null;
+      const isMoving = (slot: number) => slots.some(([first, last]) => first <= slot && slot <= last);
+      const db = wholeDatabasesWhere(layout, isMoving).at(-1) ?? -1;
+      return db < commonDatabases(state.nodes, shard)
+        ? null
+        : `The target's shard lacks the whole database ${db}. Raise cluster-databases on each of its nodes.`;
     },
     sameShard: (a, b) => table.find(a) !== undefined && table.find(a)?.shardId === table.find(b)?.shardId,
     isCommitted: (offset) => {

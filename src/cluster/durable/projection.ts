@@ -1,7 +1,9 @@
 /** The controller's state as the node table that the CLUSTER replies, nodes.conf and the slot map read. */
 
 import { countOf, SLOTS, type Slots, subtract } from '../../base/slots.js';
+import { type DatabaseLayout, hasWholeDatabases } from '../../base/whole-databases.js';
 import { Flag } from '../../bus/wire/wire.js';
+import { commonDatabases } from '../../controller/metadata/database-rules.js';
 import {
   changes,
   type Description,
@@ -28,6 +30,7 @@ type OwnAddresses = Pick<Description, 'tcpPort' | 'tlsPort' | 'busPort' | 'annou
 
 export class Projection implements ClusterView {
   up = false;
+  servedDatabases = 0;
   /** The IDs of the moves of our shard that were open when the table was last refreshed. */
   moves: ReadonlySet<string> = new Set();
   /** Of each shard with slots: how many of them are served. */
@@ -97,13 +100,24 @@ export class Projection implements ClusterView {
   }
 
   /** Returns whether the table has changed. */
-  refresh(requireFullCoverage: boolean): boolean {
+  refresh({
+    requireFullCoverage,
+    databases,
+  }: {
+    requireFullCoverage: boolean;
+    databases?: DatabaseLayout;
+  }): boolean {
     const patches = this.#patches;
     this.#patches = [];
     const isChanged = patches?.length !== 0 && this.#write(patches);
     if (patches?.length !== 0) this.moves = this.#ownMoves;
     const isHeldChanged = this.#hold(this.node().moves.heldSlots, isChanged);
     this.up = this.node().isServing && this.size > 0 && (this.#servedInAll === SLOTS || !requireFullCoverage);
+    const { isServing, store } = this.node();
+    this.servedDatabases =
+      isServing && hasWholeDatabases(databases)
+        ? Math.min(databases!.count, commonDatabases(store.state.nodes, store.myShard!))
+        : 0;
     return isChanged || isHeldChanged;
   }
 

@@ -91,7 +91,7 @@ export class ControllerTopology implements Topology {
     this.commands = new ControllerCommands(this);
     this.migration = controllerMigration(this.node, this.view, host);
     this.#nodesConf = new NodesConfWriter(this.view);
-    this.view.refresh(settings.requireFullCoverage);
+    this.view.refresh(settings);
   }
 
   #controllerWorld(): ControllerWorld {
@@ -125,6 +125,10 @@ export class ControllerTopology implements Topology {
         if (patch === null) this.saveNow();
       },
     };
+  }
+
+  get databases(): TopologySettings['databases'] {
+    return this.#settings.databases;
   }
 
   get isPrimary(): boolean {
@@ -184,20 +188,21 @@ export class ControllerTopology implements Topology {
 
   settle(): void {
     const { node, view, world } = this;
-    const [wasUp, wasPrimary] = [view.up, this.isPrimary];
+    const [wasUp, wasPrimary, served] = [view.up, this.isPrimary, view.servedDatabases];
     node.settle();
     this.links.publisher.proceed();
     this.#refreshView();
     if (this.#isMapStale) this.slotsVersion++;
     if (view.up !== wasUp)
       world.log(view.up ? 'notice' : 'warning', `Cluster state changed: ${view.up ? 'ok' : 'fail'}`);
-    if (this.#isMapStale || view.up !== wasUp || this.isPrimary !== wasPrimary) world.slotsChanged();
+    const isServingChanged = view.up !== wasUp || view.servedDatabases !== served;
+    if (this.#isMapStale || isServingChanged || this.isPrimary !== wasPrimary) world.slotsChanged();
     this.#isMapStale = false;
   }
 
   #refreshView(): void {
     const { view } = this;
-    if (view.refresh(this.#settings.requireFullCoverage)) {
+    if (view.refresh(this.#settings)) {
       this.links.dropForgotten();
       this.host.saveNodesWithin(SAVE_DELAY + SAVE_DELAY_PER_NODE * view.table.count);
       this.#isMapStale = true;

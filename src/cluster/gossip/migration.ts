@@ -14,6 +14,7 @@ export function gossipMigration(bus: ClusterBus, { settle, settleSoon }: Turns):
     ownerOf: (slot) => bus.table.owner(slot)?.id ?? null,
     endOfRun: (first, end) => bus.table.endOfRun(first, end),
     refusal: () => (bus.recovering ? RECOVERING : null),
+    targetRefusal: () => null,
     sameShard: (a, b) => find(a) !== undefined && find(a)?.shardId === find(b)?.shardId,
     isCommitted: () => true,
     myReplicas: () => bus.successors.map(({ id, failed }) => ({ id, failed: failed && bus.isInTouch })),

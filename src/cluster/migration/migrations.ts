@@ -165,6 +165,8 @@ export class Migrations {
     if (target.length !== ID) return { error: `Invalid node name: ${target}` };
     if (world.find(target) === undefined) return { error: `Unknown node name: ${target}` };
     if (target === world.myId) return { error: 'Target node can not be this node.' };
+    const refusal = world.targetRefusal(target, ranges);
+    if (refusal !== null) return { error: refusal };
     const [option = '', user = '', password] = args.slice(next + 2, next + 5);
     if (asciiLower(option) !== 'auth') return { ranges, target, credentials: null, next: next + 2 };
     if (password === undefined) return { error: SYNTAX };
@@ -408,13 +410,13 @@ export class Migrations {
     this.#failImports(FAILOVER);
   }
 
-  /** A database was flushed, or one slot. */
-  flushed(slot?: number): void {
+  /** A flush has deleted keys in these slots, or in all. */
+  flushed(slots?: readonly number[]): void {
     // During a load, the file itself contains the job's FINISH.
     if (this.#world.loading) return;
     for (const job of [...this.#jobs]) {
-      if (slot !== undefined && !job.has(slot)) continue;
-      if (job.inProgress && (this.#world.primary || job.client !== 0)) job.fail('Data was flushed');
+      if (!job.inProgress || slots?.some((slot) => job.has(slot)) === false) continue;
+      if (this.#world.primary || job.client !== 0) job.fail('Data was flushed');
     }
   }
 

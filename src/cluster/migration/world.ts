@@ -81,6 +81,8 @@ export interface MigrationBus extends SlotOwners {
   readonly handover: GrantHandover | EntryHandover;
   /** Why no migration can begin now, or null. */
   refusal(): string | null;
+  /** Why the shard of the node cannot take the slots, or null. */
+  targetRefusal(target: string, slots: readonly SlotRange[]): string | null;
   sameShard(a: string, b: string): boolean;
   /** Whether the log up to this offset survives a failover, as far as durable-replication promises it. */
   isCommitted(offset: number): boolean;

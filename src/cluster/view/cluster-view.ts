@@ -10,6 +10,8 @@ export interface ClusterView {
   readonly up: boolean;
   /** Whether this node would be up if every slot were served. */
   readonly isServing: boolean;
+  /** Whole databases below this number are served if their slots are ours, whatever `up` says. Gossip serves none. */
+  readonly servedDatabases?: number;
   /** The number of primaries that own slots. */
   readonly size: number;
   readonly currentEpoch: number;

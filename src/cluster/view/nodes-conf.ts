@@ -4,7 +4,8 @@
  *   <id> <ip>:<port>@<bus port>,[hostname],[aux=value,...] <flags> <primary|-> <ping ms> <pong ms> <epoch> <link> [slots]
  *   vars currentEpoch <n> lastVoteEpoch <n> [doubtfulSlots <first>-<last>,...] [durability <word>]
  *        [historyStart <offset> unsyncedNodes <id>,...] [historyInAof 1] [recoveryOffset <offset>]
- *        [controller <word>] [promisedController <word>] [endedController <word>] [busPassword 1]
+ *        [controller <word>] [promisedController <word>] [endedController <word>]
+ *        [databases <n> [firstWholeDatabase <n>]] [busPassword 1]
  *
  * The variables in brackets are Kvasir's. Valkey skips unknown variables.
  */
@@ -18,6 +19,7 @@ import {
   unescapeAux,
 } from '../../base/announced.js';
 import { isNodeId } from '../../base/node-id.js';
+import { type DatabaseLayout, NO_WHOLE_DATABASE } from '../../base/whole-databases.js';
 import { Flag } from '../../bus/wire/wire.js';
 import type { ClusterView } from './cluster-view.js';
 import { ClusterNode, flagNames, unixTime } from './node.js';
@@ -72,6 +74,8 @@ export interface SavedCluster {
   readonly recoveryOffset?: number;
   /** The node had a password for the bus. */
   readonly hasBusPassword?: true;
+  /** See database-record.ts. */
+  readonly databases?: DatabaseLayout;
   /** Those of CONTROLLER_VARS that the file has. */
   readonly vars: ReadonlyMap<string, string>;
 }
@@ -83,9 +87,9 @@ export type ParsedNodes =
 
 // ---------------------------------------------------------------------- writing
 
-/** Adds the variable to a whole file, whose last line has the variables. */
-export function withBusPassword(file: Buffer): Buffer {
-  return Buffer.concat([file.subarray(0, -1), Buffer.from(' busPassword 1\n')]);
+/** Adds variables, each after a space, to a whole file. Its last line has the variables. */
+export function withVars(file: Buffer, vars: string): Buffer {
+  return vars === '' ? file : Buffer.concat([file.subarray(0, -1), Buffer.from(`${vars}\n`)]);
 }
 
 /** Every field of another node that this function reads must also be compared in nodes-conf-writer.ts. */
@@ -213,6 +217,8 @@ class Parser {
   readonly #doubtful: number[] = [];
   #durability: string | null = null;
   #hasBusPassword = false;
+  #databases: number | null = null;
+  #firstWhole = NO_WHOLE_DATABASE;
   readonly #controllerVars = new Map<string, string>();
 
   constructor(private readonly tls: boolean) {}
@@ -238,6 +244,9 @@ class Parser {
       ...(this.#history === null ? {} : { history: this.#history }),
       ...(this.#recoveryOffset === null ? {} : { recoveryOffset: this.#recoveryOffset }),
       ...(this.#hasBusPassword && { hasBusPassword: true }),
+      ...(this.#databases !== null && {
+        databases: { count: this.#databases, firstWhole: this.#firstWhole },
+      }),
       vars: this.#controllerVars,
       ...(this.#durability === null ? {} : { durability: this.#durability }),
     };
@@ -257,6 +266,8 @@ class Parser {
       else if (name === 'historyinaof') this.#amendHistory({ isInAof: natural(fields[i + 1]!) !== 0 });
       else if (name === 'recoveryoffset') this.#recoveryOffset = natural(fields[i + 1]!);
       else if (name === 'buspassword') this.#hasBusPassword = natural(fields[i + 1]!) !== 0;
+      else if (name === 'databases') this.#databases = natural(fields[i + 1]!);
+      else if (name === 'firstwholedatabase') this.#firstWhole = natural(fields[i + 1]!);
       else if (controllerVar !== undefined) this.#controllerVars.set(controllerVar, fields[i + 1]!);
       // Release 0.2 wrote `inSync`, which is no longer used.
       else if (name !== 'insync') this.log.push(`Skipping unknown cluster config variable '${fields[i]}'`);

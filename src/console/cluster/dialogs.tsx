@@ -4,6 +4,7 @@
  */
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { type DatabaseLayout, slotOfWholeDatabase } from '../../base/whole-databases.js';
 import type { MoveFindings, SlotMove, SlotRange } from '../../http/api/contract.js';
 import { call } from '../api.js';
 import { Button, Form, type ReadField } from '../components/controls.js';
@@ -78,6 +79,21 @@ function PlanDialog({ title, plan, nodes, keysBySlot, onClose, children }: PlanD
   );
 }
 
+function TargetField({ nodes }: Pick<DialogProps, 'nodes'>): VNode {
+  return (
+    <label>
+      Target
+      <select name="to">
+        {workingPrimaries(nodes).map(({ id, name }) => (
+          <option key={id} value={id}>
+            {name}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}
+
 export function MoveDialog({ selection, ...props }: DialogProps & { selection: SlotRange | null }): VNode {
   const plan = (field: ReadField): Promise<SlotMove[]> =>
     call('plan-move', { slots: parseRanges(field('slots')), to: field('to') });
@@ -93,16 +109,23 @@ export function MoveDialog({ selection, ...props }: DialogProps & { selection: S
           defaultValue={selection ? formatRanges([selection]) : ''}
         />
       </label>
+      <TargetField nodes={props.nodes} />
+    </PlanDialog>
+  );
+}
+
+export function MoveDatabaseDialog({ layout, ...props }: DialogProps & { layout: DatabaseLayout }): VNode {
+  const plan = (field: ReadField): Promise<SlotMove[]> => {
+    const slot = slotOfWholeDatabase(Number(field('db')));
+    return call('plan-move', { slots: [[slot, slot]], to: field('to') });
+  };
+  return (
+    <PlanDialog title="Move database" plan={plan} {...props}>
       <label>
-        Target
-        <select name="to">
-          {workingPrimaries(props.nodes).map(({ id, name }) => (
-            <option key={id} value={id}>
-              {name}
-            </option>
-          ))}
-        </select>
+        Database
+        <input name="db" type="number" required min={layout.firstWhole} max={layout.count - 1} />
       </label>
+      <TargetField nodes={props.nodes} />
     </PlanDialog>
   );
 }

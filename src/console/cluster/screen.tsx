@@ -7,12 +7,13 @@ import { Loaded, Notice } from '../components/feedback.js';
 import { Heading } from '../components/layout.js';
 import { plural } from '../format.js';
 import { type Query, useReadOnlyReason } from '../hooks.js';
-import { MoveDialog, RebalanceDialog } from './dialogs.js';
+import { MoveDatabaseDialog, MoveDialog, RebalanceDialog } from './dialogs.js';
 import { useSlotLoad } from './load.js';
 import { FailedMoves, Migrations } from './migrations.js';
 import { hasDurableMode, Shards } from './shards.js';
 import { SlotMap } from './slot-map.js';
 import { orderByShard, primariesOf, type ShardNode } from './slots.js';
+import { WholeDatabases } from './whole-databases.js';
 
 function DurableNotice({ nodes }: { nodes: readonly ShardNode[] }): VNode | null {
   const weak = nodes.filter(({ durable }) => durable !== null && durable.mode !== 'in-force');
@@ -45,7 +46,7 @@ function ControllerNotice({ voters, leader }: ControllerStatus): VNode | null {
 export function ClusterScreen({ status }: { status: Query<ClusterStatus> }): VNode {
   const load = useSlotLoad();
   const [selection, setSelection] = useState<SlotRange | null>(null);
-  const [dialog, setDialog] = useState<'move' | 'rebalance' | null>(null);
+  const [dialog, setDialog] = useState<'move' | 'move-database' | 'rebalance' | null>(null);
   const nodes = useMemo(() => orderByShard(status.data?.nodes ?? []), [status.data]);
   const shards = primariesOf(nodes).length;
   const readOnlyReason = useReadOnlyReason();
@@ -83,7 +84,7 @@ export function ClusterScreen({ status }: { status: Query<ClusterStatus> }): VNo
         </Button>
       </Heading>
       <Loaded query={status}>
-        {({ migrations, controller }) => (
+        {({ migrations, controller, databases }) => (
           <>
             {controller && <ControllerNotice {...controller} />}
             <DurableNotice nodes={nodes} />
@@ -97,6 +98,14 @@ export function ClusterScreen({ status }: { status: Query<ClusterStatus> }): VNo
             />
             {migrationList('Migrations in progress', true)}
             <Shards nodes={nodes} controller={controller} />
+            {databases && (
+              <WholeDatabases
+                nodes={nodes}
+                layout={databases}
+                disabled={disabled}
+                onMove={() => setDialog('move-database')}
+              />
+            )}
             {nodes.length > 1 && <DifferencesCard nodes={nodes} />}
             {migrationList('Recent migrations', false)}
             {readOnlyReason && <p class="muted">{readOnlyReason}</p>}
@@ -106,6 +115,14 @@ export function ClusterScreen({ status }: { status: Query<ClusterStatus> }): VNo
       </Loaded>
       {dialog === 'move' && (
         <MoveDialog nodes={nodes} keysBySlot={load.data?.keys} selection={selection} onClose={onClose} />
+      )}
+      {dialog === 'move-database' && status.data?.databases && (
+        <MoveDatabaseDialog
+          nodes={nodes}
+          keysBySlot={load.data?.keys}
+          layout={status.data.databases}
+          onClose={onClose}
+        />
       )}
       {dialog === 'rebalance' && (
         <RebalanceDialog nodes={nodes} keysBySlot={load.data?.keys} onClose={onClose} />

@@ -1,7 +1,9 @@
 /** The rules for beginning and ending a log: founding, merging, new generations and the return to gossip. */
 
 import { countOf, SLOTS, type Slots, subtract, union } from '../../base/slots.js';
+import type { DatabaseLayout } from '../../base/whole-databases.js';
 import { type ChangeOf, type Refusal, STALE } from './changes.js';
+import { layoutOfCluster, refuseLayouts } from './database-rules.js';
 import { Draft } from './draft.js';
 import { removeNode } from './node-rules.js';
 import { beginTerm, newShard, without } from './shard-rules.js';
@@ -69,6 +71,8 @@ export function found(
 /** What decides which of two clusters absorbs the other. */
 export type Rank = Pick<Header, 'cluster' | 'createdAt' | 'used'> & {
   readonly users?: UsersSummary | undefined;
+  /** See layoutOfCluster(). */
+  readonly databases?: DatabaseLayout | undefined;
 };
 
 /** Whether `ours` ends when it meets `theirs`. The order has no cycles, because a cluster that has ended cannot become used. */
@@ -132,6 +136,12 @@ export function absorb(draft: Draft, { image }: ChangeOf<'absorb'>): Refusal {
   const outdated = image.nodes.flatMap(({ id }) => draft.nodes.get(id) ?? []);
   if (outdated.some(({ health }) => health === 'up')) return STALE;
   if (image.shards.some(({ id }) => draft.shards.get(id) !== undefined)) return STALE;
+  const disagreement = refuseLayouts(
+    layoutOfCluster(draft.nodes.all),
+    layoutOfCluster(image.nodes),
+    'the other cluster',
+  );
+  if (disagreement !== null) return disagreement;
   if (draft.nodes.all.length === 1)
     draft.header = { ...draft.header, generation: next(draft.header.generation) };
   for (const node of outdated) removeNode(draft, node);

@@ -1,5 +1,6 @@
 /** The rules for a node's start, its shard and its removal. */
 import { type ChangeOf, type CommandOf, type Refusal, STALE } from './changes.js';
+import { refuseDatabases, refuseReplica } from './database-rules.js';
 import type { Draft } from './draft.js';
 import { beginTerm, endTerm, newShard, without } from './shard-rules.js';
 import { holdersOf, type NodeRecord } from './state.js';
@@ -16,6 +17,8 @@ export function start(draft: Draft, node: NodeRecord, process: string, change: C
   if (node.health === 'up') return 'Another process with this node ID is running';
   const { id } = node;
   const { description } = change;
+  const disagreement = refuseDatabases(draft.nodes.all, id, description.databases);
+  if (disagreement !== null) return disagreement;
   const incarnation = node.incarnation + 1;
   draft.updateNode(id, { description, process, incarnation, health: 'up', command: 0, refusal: null });
   const shard = draft.shardOf(node);
@@ -97,7 +100,7 @@ export function replicate(draft: Draft, sender: NodeRecord, { primary }: Command
   const isPrimary = from.primary === sender.id;
   if (isPrimary && from.slots.length > 0)
     return 'To set a master the node must be empty and without assigned slots.';
-  const refusal = protectLastCopy(draft, sender);
+  const refusal = protectLastCopy(draft, sender) ?? refuseReplica(draft.nodes, sender, to);
   if (refusal !== null) return refusal;
   const moving = isPrimary ? from.nodes : [sender.id];
   for (const id of moving) {

@@ -6,6 +6,7 @@
 import { overlaps, subtract } from '../../base/slots.js';
 import { type ChangeOf, type Refusal, STALE } from './changes.js';
 import { newNode } from './cluster-rules.js';
+import { refuseDatabases } from './database-rules.js';
 import type { Draft } from './draft.js';
 import { MAX_FORGOTTEN } from './node-rules.js';
 import { newShard, without } from './shard-rules.js';
@@ -43,6 +44,8 @@ export function takeBack(draft: Draft, id: string, process: string, change: Chan
   const last = lastRecordOf(draft.header, id, change.shard);
   if (last === null || draft.nodes.get(id) !== undefined || prospectOf(draft, id, last) !== 'now')
     return STALE;
+  const disagreement = refuseDatabases(draft.nodes.all, id, description.databases);
+  if (disagreement !== null) return disagreement;
   const { cluster, forgotten } = draft.header;
   draft.header = { ...draft.header, forgotten: without(forgotten, id) };
   draft.nodes.put(newNode({ id, process, description }, last.id, cluster));

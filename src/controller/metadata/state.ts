@@ -2,6 +2,7 @@
 
 import type { Announced } from '../../base/announced.js';
 import { type SlotRange, type Slots, subtract, union } from '../../base/slots.js';
+import type { DatabaseLayout } from '../../base/whole-databases.js';
 import type { Entry } from '../raft/types.js';
 
 export interface BusAddress {
@@ -27,6 +28,8 @@ export interface Description extends BusAddress {
   readonly machine?: string | undefined;
   /** It has shared-users on. */
   readonly sharesUsers?: boolean | undefined;
+  /** Set by every node of a cluster, except those of release 0.10 and earlier. */
+  readonly databases?: DatabaseLayout | undefined;
   /** The interval of its pulses, in ms. A record that was rebuilt from nodes.conf, or stored by release 0.3, lacks it. */
   readonly pulse?: number | undefined;
   /** One of its recent fsyncs was slow. */

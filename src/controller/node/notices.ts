@@ -13,6 +13,8 @@ export type Wait =
   | { readonly type: 'slow-disks'; readonly voters: readonly string[] }
   | { readonly type: 'majority'; readonly voters: readonly string[] }
   | { readonly type: 'previous-process'; readonly address: string }
+  /** Another node has other whole databases. */
+  | { readonly type: 'databases'; readonly disagreement: string }
   /** The original has answered at this address. */
   | { readonly type: 'copy'; readonly address: string }
   /** After a TAKEOVER without a majority, these nodes have yet to say what they knew. */

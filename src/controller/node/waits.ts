@@ -1,4 +1,5 @@
 /** Finds what a node waits for, and reports a wait that lasts. */
+import { refuseDatabases } from '../metadata/database-rules.js';
 import { addressOf, nodeOfVoter } from '../metadata/state.js';
 import { slowVotersNeeded } from '../metadata/voters.js';
 import type { Meeting } from './membership/meeting.js';
@@ -40,7 +41,15 @@ export class Waits {
     if (!session.isConnected && !session.hasTwin)
       return { type: 'majority', voters: names(state.voters.map(nodeOfVoter)) };
     if (myShard.unconfirmed.length > 0) return { type: 'confirmation', absent: names(myShard.unconfirmed) };
-    if (!store.isRegistered) return { type: 'previous-process', address: addressOf(store.myself!) };
+    if (!store.isRegistered) {
+      const disagreement = refuseDatabases(
+        state.nodes.values(),
+        id,
+        this.world.settings.description.databases,
+      );
+      if (disagreement !== null) return { type: 'databases', disagreement };
+      return { type: 'previous-process', address: addressOf(store.myself!) };
+    }
     const { deadlock } = session;
     if (deadlock !== null) {
       const { isComplete, needsConsent } = deadlock;

@@ -2,6 +2,7 @@
 
 import { keyCount, parseInfo } from '../../base/info-text.js';
 import { SLOTS } from '../../base/slots.js';
+import { largestWholeLayout } from '../../base/whole-databases.js';
 import { newestReport } from '../../client/cluster/controller.js';
 import { parseDurableState } from '../../client/cluster/durable.js';
 import { stateOf } from '../../client/cluster/node-state.js';
@@ -56,7 +57,7 @@ async function inspect(session: Session, line: NodeLine, withMigrations: boolean
   try {
     const node = await session.connect(line.id);
     const text = String(
-      await node.ask(['INFO', 'memory', 'persistence', 'stats', 'replication', 'keyspace']),
+      await node.ask(['INFO', 'memory', 'persistence', 'stats', 'replication', 'cluster', 'keyspace']),
     );
     const info = parseInfo(text);
     const listsJobs = withMigrations && line.primaryId === null && info.loading === '0';
@@ -106,7 +107,11 @@ export const clusterStatus: Endpoint<'cluster'> = async (session, input) => {
     return { ...describeNode(line), role: clusterRole(line, problem), problem, usage, durable };
   });
   const owners = nodes.map(({ name, problem }, i) => ({ name, problem, slotCount: lines[i]!.slots.count }));
+  const databases = largestWholeLayout(
+    reports.flatMap(({ answer }) => (answer.kind === 'info' ? [answer.info] : [])),
+  );
   return {
+    ...(databases && { databases }),
     outage: clusterOutage(owners, info.cluster_state === 'ok'),
     controller,
     nodes,

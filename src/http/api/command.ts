@@ -1,6 +1,8 @@
 /** Runs one command that the user has typed, and follows its redirects in a cluster. */
+
 import { startOf } from '../../base/printable.js';
 import { ReplyError } from '../../base/reply-reader.js';
+import { asRedirection } from '../../base/whole-databases.js';
 import { parseNodes } from '../../client/cluster/nodes-text.js';
 import type { Connection, Value } from '../../client/connection.js';
 import { getKeys } from '../../commands/keys.js';
@@ -38,7 +40,8 @@ function describeReply(reply: Value, budget: { items: number; bytes: number }): 
  * from a reply.
  */
 async function findRedirect(node: Connection, reply: Value): Promise<{ id: NodeId; ask: boolean } | null> {
-  const [, kind, slot] = (reply instanceof ReplyError && /^(MOVED|ASK) (\d+) \S+$/.exec(reply.message)) || [];
+  const [, kind, slot] =
+    (reply instanceof ReplyError && /^(MOVED|ASK) (\d+) \S+$/.exec(asRedirection(reply.message))) || [];
   if (kind === undefined) return null;
   const text = await node.request(['CLUSTER', 'NODES']);
   if (typeof text !== 'string') return null;

@@ -1,6 +1,7 @@
 /** The API between the console and the server: `POST /api/NAME` with JSON in both directions. */
 import type { DatabaseStats } from '../../base/database-stats.js';
 import type { Fields } from '../../base/info-text.js';
+import type { DatabaseLayout } from '../../base/whole-databases.js';
 
 /** A byte string in latin1. */
 export type Bytes = string;
@@ -495,6 +496,8 @@ export interface ClusterStatus extends Health<NodeStatus> {
   readonly controller: ControllerStatus | null;
   /** Null if not asked for or refused. */
   readonly migrations: MigrationStatus[] | null;
+  /** Absent if the cluster has no whole databases. */
+  readonly databases?: DatabaseLayout;
 }
 
 /** Totals by slot. CPU time and traffic need `cluster-slot-stats-enabled`. */

@@ -39,7 +39,9 @@ export async function openDatabase(session: Session, id: NodeId, db: number): Pr
 /** Opens the database on the node that owns the key. */
 export async function openKey(session: Session, key: Bytes, db: number): Promise<Connection> {
   if (!session.clustered) return openDatabase(session, await session.dataNode(), db);
-  const slot = Number(await session.home.ask(['CLUSTER', 'KEYSLOT', key]));
+  // The slot depends on the database.
+  const home = await openDatabase(session, '', db);
+  const slot = Number(await home.ask(['CLUSTER', 'KEYSLOT', key]));
   const owner = (await session.nodes()).find(({ slots }) => slots.has(slot));
   return openDatabase(session, owner?.id ?? '', db);
 }

@@ -14,6 +14,7 @@ import { Exposition } from './exposition.js';
 import { FIELD_METRICS } from './fields.js';
 import { addGroup } from './group.js';
 import { addTier } from './tier.js';
+import { addWholeDatabases } from './whole-databases.js';
 
 const STATUS_VALUES: Readonly<Record<string, number>> = { ok: 1, up: 1, err: 0, fail: 0, down: 0 };
 const INSTANCE_LABELS =
@@ -67,6 +68,7 @@ export async function scrape(session: Session): Promise<Exposition> {
     metrics.family(name, type, help)(numeric(info[field]) / divisor);
   addKeyspace(metrics, info, Number(info.databases));
   addDatabases(metrics, info);
+  await addWholeDatabases(metrics, info, home);
   addCommands(metrics, info, histograms);
   addSlowEvents(metrics, info, spikes, slowLength);
   addReplication(metrics, info);

@@ -1,5 +1,6 @@
 /** Asks whether the keys of an import or a restore fit on each target shard. */
 
+import { NO_WHOLE_DATABASE } from '../../base/whole-databases.js';
 import { DatabaseRoom } from '../../client/database-room.js';
 import {
   describeFit,
@@ -74,7 +75,14 @@ class RecordNeed {
 /** For --check: the memory that the data would take in Kvasir under each value of `value-compression`. */
 export class MemoryForecast extends RecordNeed {
   constructor() {
-    super({ isClustered: false, sharesNames: true, hasTier: false, mayCompress: true, occupied: [] });
+    super({
+      isClustered: false,
+      firstWholeDatabase: NO_WHOLE_DATABASE,
+      sharesNames: true,
+      hasTier: false,
+      mayCompress: true,
+      occupied: [],
+    });
   }
 
   describe(): string {
@@ -137,6 +145,7 @@ export class Capacity {
       const occupied = flush ? [] : (await shard.databases()).map(({ db }) => db);
       const keys = new RecordNeed({
         isClustered: target.clustered,
+        firstWholeDatabase: target.firstWhole,
         sharesNames: room.isKvasir && (await shard.setting('hash-share-field-names')) !== 'no',
         hasTier: room.hasTier,
         mayCompress: room.compression !== 'no',
@@ -168,7 +177,7 @@ export class Capacity {
   async addKeys(records: readonly DataRecord[]): Promise<void> {
     const { source, target } = this;
     const now = target.now();
-    const budgetOf = ({ key }: KeyName): Budget | undefined => this.budgets.get(target.shardOf(key));
+    const budgetOf = (name: KeyName): Budget | undefined => this.budgets.get(target.shardOf(name));
     const keys = records.filter((record) => budgetOf(record) && !hasExpired(record.deadline, now));
     const overwriting = keys.filter((record) => budgetOf(record)!.occupied.includes(record.db));
     const usage = await readMemoryUsage(target, overwriting);

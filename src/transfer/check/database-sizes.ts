@@ -1,7 +1,8 @@
 /** Adds up what the keys of an import or a restore count for in the databases of one shard, to compare that with their limits. */
 import type { DatabaseRoom } from '../../client/database-room.js';
 import { openAddon } from '../../native/addon.js';
-import type { Confinement, KeyName } from '../server/shard.js';
+import type { Deployment } from '../server/deployment.js';
+import type { KeyName } from '../server/shard.js';
 
 interface Growth {
   bytes: number;
@@ -15,7 +16,7 @@ export class DatabaseSizes {
 
   constructor(
     private readonly room: DatabaseRoom,
-    private readonly target: { readonly clustered: boolean; readonly confinement: Confinement | null },
+    private readonly target: Pick<Deployment, 'clustered' | 'confinement' | 'slotOf'>,
     private readonly isFlushed: boolean,
   ) {}
 
@@ -26,7 +27,7 @@ export class DatabaseSizes {
     const growth = this.#growths.get(db) ?? { bytes: 0, slots: new Set() };
     this.#growths.set(db, growth);
     growth.bytes += Math.max(0, charge - replaced);
-    if (this.target.clustered && replaced === 0) growth.slots.add(openAddon().keySlot(key));
+    if (this.target.clustered && replaced === 0) growth.slots.add(this.target.slotOf({ db, key }));
   }
 
   warnings(): string[] {

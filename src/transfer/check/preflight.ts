@@ -104,7 +104,7 @@ export async function preflight(
       else if (kind === 'notice') warnOnce(data.toString('latin1'));
       else if (kind.startsWith('unsupported')) unsupported.add(data.toString('latin1'));
     }
-    if (target?.clustered && records.some(isSeries)) {
+    if (target !== null && records.some((record) => isSeries(record) && target.isSharded(record.db))) {
       if (source.server === null) warnOnce(UNCHECKED_RULES);
       else
         for (const line of (await readRules(source.server, records)).flatMap(
@@ -150,10 +150,10 @@ export async function preflight(
   return { ...plan, mayNotFit, ...(memory && { sufficientMemory: memory.sufficient }) };
 }
 
-function countKey(plan: CopyPlan, { key, deadline }: DataRecord, target: Deployment | null): void {
+function countKey(plan: CopyPlan, { db, key, deadline }: DataRecord, target: Deployment | null): void {
   plan.keys++;
   if (target === null) return;
-  const { name } = target.shardOf(key);
+  const { name } = target.shardOf({ db, key });
   if (deadline !== NO_DEADLINE && hasExpired(deadline, target.now())) plan.expired++;
   else plan.keysByShard.set(name, (plan.keysByShard.get(name) ?? 0) + 1);
 }

@@ -25,9 +25,13 @@ const SMALL_REQUEST_BYTES = 32 << 10;
 const REFUSES_COMMAND = /^(NOPERM|ERR unknown command)/;
 const REFUSES_WRITES = /^(NOREPLICAS|MISCONF)/;
 
+/** The probes of this file run in the first database, where the key may have another owner than in its own. */
+const probedShard = (target: Deployment, key: string): Shard =>
+  target.shardOf({ db: target.shards[0]!.firstDb, key });
+
 /** Stores nothing, because no payload is empty. */
 async function isForbiddenKey(target: Deployment, key: string): Promise<boolean> {
-  const shard = target.shardOf(key);
+  const shard = probedShard(target, key);
   const reply = await shard.request(['RESTORE', key, 0, ''], shard.firstDb);
   return reply instanceof ReplyError && /^NOPERM .*\bkey/.test(reply.message);
 }
@@ -102,7 +106,7 @@ export class TargetCheck {
       const { key, data } = record;
       if (data.length > this.restoreLimit) await this.#addLarge(record);
       else if (data.length > 0) {
-        const kind = `${this.target.shardOf(key).name} ${encodingOf(data)} ${fitsRestore(this.target, data, this.restoreLimit)}`;
+        const kind = `${probedShard(this.target, key).name} ${encodingOf(data)} ${fitsRestore(this.target, data, this.restoreLimit)}`;
         if (data.length < (this.#samples.get(kind)?.data.length ?? Infinity)) this.#samples.set(kind, record);
       }
     }
@@ -121,7 +125,7 @@ export class TargetCheck {
       if (deletes(policy) || !(await target.exists(record))) this.oversized.push(obstacle);
       return;
     }
-    const largeKind = `${target.shardOf(key).name} ${encodingOf(data)} ${deadline === NO_DEADLINE} ${await this.#buildsAside(record)}`;
+    const largeKind = `${probedShard(target, key).name} ${encodingOf(data)} ${deadline === NO_DEADLINE} ${await this.#buildsAside(record)}`;
     if (this.#triedLarge.has(largeKind)) return;
     this.#triedLarge.add(largeKind);
     await this.#try(record);
@@ -184,7 +188,7 @@ export class TargetCheck {
   }
 
   async #tryCommands(record: DataRecord): Promise<string[]> {
-    const shard = this.target.shardOf(record.key);
+    const shard = probedShard(this.target, record.key);
     // The queue counts against the target's limit on a client's input.
     const shorten = (word: Buffer): Buffer => word.subarray(0, record.key.length + LONGEST_COMMAND_NAME);
     const commands = [
@@ -199,7 +203,7 @@ export class TargetCheck {
   async #tryRestore(record: DataRecord): Promise<string[]> {
     const { target } = this;
     const { key, data } = record;
-    const shard = target.shardOf(key);
+    const shard = probedShard(target, key);
     const name = temporaryName(key, target.clustered, 'checking');
     // An empty payload still shows whether the user may run the command.
     const lacksRoom = await mayEvictFor(shard, record);

@@ -11,6 +11,7 @@ import { getKeys, type KeyReference } from '../../commands/keys.js';
 import type { CommandTable } from '../../commands/registry.js';
 import { KEY_FLAG } from '../../commands/spec.js';
 import { openAddon } from '../../native/addon.js';
+import { SWEEP_COMMAND } from '../../native/constants.js';
 import type { Deployment, KeyRequest } from '../server/deployment.js';
 import { describeKey } from '../server/key-state.js';
 import { copyLibrary } from '../server/library.js';
@@ -80,6 +81,7 @@ export class Replayer {
     const words = args.map((arg) => arg.toString('latin1', 0, MAX_WORD_BYTES));
     const name = words[0]!.toLowerCase();
     if (IGNORED.has(name)) return;
+    if (words[0] === SWEEP_COMMAND) throw new ToolError(SLOTS_MOVED);
     if (name === 'publish') {
       if (words[1] !== ANNOUNCEMENT_CHANNEL) return;
       throw new ToolError('Another import has begun to overwrite the source. Its changes are not followed.');
@@ -156,7 +158,8 @@ export class Replayer {
     }
     const keys = getKeys(command, words);
     const first = keys.length > 0 ? words[keys[0]!.position]! : '';
-    if (keys.length > 0 && source.shardOf(first) !== this.shard) throw new ToolError(SLOTS_MOVED);
+    if (keys.length > 0 && !source.owns(this.shard, { db: this.db, key: first }))
+      throw new ToolError(SLOTS_MOVED);
     if (name === 'restore' || name === 'restore-asking') {
       const payload = openAddon().convertPayload(args[3]!, first, this.db);
       if (typeof payload === 'string') {
@@ -182,7 +185,8 @@ export class Replayer {
       this.#replaceOwnKeys(name, words, keys);
     }
     if (usesTargetClock(name, words)) this.#retimed.add(`${this.db} ${first}`);
-    const parts = writer.target.clustered && !source.clustered ? splitByKey(name, args, keys) : null;
+    const parts =
+      writer.target.isSharded(this.db) && !source.isSharded(this.db) ? splitByKey(name, args, keys) : null;
     const fromRedis = source.info.valkey_version === undefined;
     if (name.startsWith('json.')) this.context.importMode.requireDialect(dialectOf(words[0]!, fromRedis));
     const isFixed = fromRedis ? name === 'zrangestore' : hasRecentFixes(source.info.valkey_version!);
@@ -211,7 +215,9 @@ export class Replayer {
     const patterns = sortPatterns(words);
     if (patterns.length === 0) return [];
     await this.drain();
-    const elements = await writer.target.shardOf(words[1]!).request(['SORT', words[1]!, 'BY', 'nosort'], db);
+    const elements = await writer.target
+      .shardOf({ db, key: words[1]! })
+      .request(['SORT', words[1]!, 'BY', 'nosort'], db);
     // After an error, the caller's checks of the key or the SORT itself fail too.
     if (!Array.isArray(elements)) return [];
     return patterns
@@ -286,7 +292,10 @@ export class Replayer {
 
   async #applyToDatabases(name: string, words: string[]): Promise<void> {
     const { source, writer, targetWasEmpty } = this.context;
-    if (!targetWasEmpty || source.shards.length > 1)
+    const isWhole = source.isWhole(this.db);
+    // The other shards have no key of it.
+    if (isWhole && !source.owns(this.shard, { db: this.db, key: '' })) return;
+    if (!targetWasEmpty || (source.shards.length > 1 && !isWhole))
       throw new ToolError(
         `The source ran ${name.toUpperCase()}, which would affect ${targetWasEmpty ? 'the keys of its other shards' : "the target's own keys"}.`,
       );

@@ -3,7 +3,12 @@
 import { rmSync } from 'node:fs';
 import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { affectsLoading, type ChainSummary, newChainName } from '../../backup/archive/manifest.js';
+import {
+  affectsLoading,
+  type ChainSummary,
+  newChainName,
+  wholeSettings,
+} from '../../backup/archive/manifest.js';
 import { TIER_PARAMETERS, tierSettings } from '../../backup/archive/tier-settings.js';
 import { DirectoryStore } from '../../backup/store/directory.js';
 import { ChainWriter } from '../../backup/upload/chain-writer.js';
@@ -107,7 +112,7 @@ function scan(shard: Shard, path: string, { target, gaps, signal }: CopyContext)
     const seen = new KeySet();
     for await (const batch of shard.scan(reader.batchBytes)) {
       signal.throwIfAborted();
-      const stray = batch.find(({ key }) => !target.owns(shard, key));
+      const stray = batch.find((name) => !target.owns(shard, name));
       if (stray !== undefined) throw new ToolError(`${describeStray(shard, stray)} ${STRAY_REMEDY}`);
       const names = batch.filter((name) => seen.add(name));
       await rdb.addKeys(names, await reader.read(names));
@@ -158,7 +163,7 @@ async function readBack(
     for (const record of records) {
       const { kind } = record;
       if (kind === 'key' || kind === 'unsupported-key') result.keys++;
-      if (kind === 'key' && !target.owns(shard, record.key)) addGap(describeStray(shard, record));
+      if (kind === 'key' && !target.owns(shard, record)) addGap(describeStray(shard, record));
       else if (kind.startsWith('unsupported') || kind === 'notice') addGap(record.data.toString('latin1'));
     }
   }
@@ -190,7 +195,7 @@ async function publish(
       coverage: {
         spans: [{ from: now, to: now, end: 0, term: 0, slots: target.slotsOf(shard), assigned }],
         peers: [],
-        settings,
+        settings: { ...settings, ...wholeSettings(target.firstWhole) },
       },
       extents: [{ stream: 'base', fd: file.fd, offset: 0, length: (await file.stat()).size }],
       closed,

@@ -3,12 +3,13 @@
 import type { Fields } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { SLOTS, type Slots, union } from '../../base/slots.js';
+import { isWholeDatabase, NO_WHOLE_DATABASE, wholeLayoutOf } from '../../base/whole-databases.js';
 import { formatAddress } from '../../client/address.js';
 import { isReplica, parseNodes } from '../../client/cluster/nodes-text.js';
 import type { Endpoint } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { requireServing } from '../../client/info.js';
-import { openAddon } from '../../native/addon.js';
+import { keySlot } from '../../client/key-slot.js';
 import {
   type Confinement,
   infoFields,
@@ -46,6 +47,8 @@ export class Deployment {
   clockOffsetMs = 0;
   /** The longest that readKeys() has taken, which bounds the error of a deadline computed from a TTL. */
   longestReadMs = 0;
+  /** The cluster's `first-whole-database`. */
+  firstWhole = NO_WHOLE_DATABASE;
   /** The shard that owns each slot; null for a standalone server. */
   #owners: (Shard | undefined)[] | null = null;
   #ownersText = '';
@@ -84,6 +87,7 @@ export class Deployment {
 
   async #discover(): Promise<void> {
     const { seed } = this;
+    this.firstWhole = wholeLayoutOf(this.info)?.firstWhole ?? NO_WHOLE_DATABASE;
     this.#owners = new Array(16384).fill(undefined);
     const ranges = (await seed.ask(['CLUSTER', 'SLOTS'])) as SlotsEntry[];
     if (ranges.length === 0) throw new NodeError(seed.name, 'the cluster has no slots assigned');
@@ -207,8 +211,27 @@ export class Deployment {
     return this.#owners?.every((owner, slot) => owner?.name === other.#owners?.[slot]?.name) ?? true;
   }
 
-  owns(shard: Shard, key: string): boolean {
-    return this.#owners === null || this.#owners[openAddon().keySlot(key)] === shard;
+  /** Whether it is a cluster that keeps all keys of the database in one slot. */
+  isWhole(db: number): boolean {
+    return isWholeDatabase(this.firstWhole, this.confinement?.db ?? db);
+  }
+
+  /** Whether the keys of the database are spread over slots. */
+  isSharded(db: number): boolean {
+    return this.clustered && !this.isWhole(db);
+  }
+
+  slotOf({ db, key }: KeyName): number {
+    return keySlot(this.firstWhole, this.confinement?.db ?? db, key);
+  }
+
+  owns(shard: Shard, name: KeyName): boolean {
+    return this.#owners === null || this.#owners[this.slotOf(name)] === shard;
+  }
+
+  /** A shard that has the search indexes of the database. Any node of a cluster defines them for all, unless it is whole. */
+  indexingShard(db: number): Shard {
+    return this.isWhole(db) ? this.shardOf({ db, key: '' }) : this.shards[0]!;
   }
 
   slotsOf(shard: Shard): Slots {
@@ -226,9 +249,9 @@ export class Deployment {
     );
   }
 
-  shardOf(key: string): Shard {
+  shardOf(name: KeyName): Shard {
     if (this.#owners === null) return this.shards[0]!;
-    const slot = openAddon().keySlot(key);
+    const slot = this.slotOf(name);
     const shard = this.#owners[slot];
     if (shard === undefined)
       throw new ToolError(
@@ -244,7 +267,7 @@ export class Deployment {
   /** Sends each shard its requests as one batch. The replies, errors included, are in the order of the requests. */
   async requestAll(requests: readonly KeyRequest[]): Promise<Reply[]> {
     if (this.#owners === null) return this.shards[0]!.requestAll(requests);
-    const owners = requests.map(({ key }) => this.shardOf(key));
+    const owners = requests.map((request) => this.shardOf(request));
     const batches = new Map(this.shards.map((shard) => [shard, [] as Request[]]));
     for (const [i, shard] of owners.entries()) batches.get(shard)!.push(requests[i]!);
     const replies = new Map(
@@ -260,8 +283,8 @@ export class Deployment {
     const replies = await this.requestAll(requests);
     const refused = replies.findIndex((reply) => reply instanceof ReplyError);
     if (refused < 0) return replies;
-    const { key, args } = requests[refused]!;
-    throw this.shardOf(key).refusal(`${args[0]}`, replies[refused] as ReplyError);
+    const request = requests[refused]!;
+    throw this.shardOf(request).refusal(`${request.args[0]}`, replies[refused] as ReplyError);
   }
 
   /** The type of each key, or 'none'. Unlike EXISTS, TYPE is no access in old versions of Redis. */

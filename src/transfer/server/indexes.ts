@@ -2,6 +2,7 @@
 
 import { printable } from '../../base/printable.js';
 import { ReplyError } from '../../base/reply-reader.js';
+import { NO_WHOLE_DATABASE } from '../../base/whole-databases.js';
 import type { DataRecord } from '../../native/import.js';
 import { decodeStrings, encodeString } from '../../search/records.js';
 import type { Deployment } from './deployment.js';
@@ -25,6 +26,17 @@ export async function readIndexes(shard: Shard): Promise<DataRecord[] | null> {
     left -= found.filter(({ data }) => decodeStrings(data.toString('latin1'))[0] === 'FT.CREATE').length;
   }
   return records;
+}
+
+/** Those of all databases. Each shard has those of its whole databases, and a copy of the others. */
+export async function readAllIndexes(server: Deployment): Promise<DataRecord[]> {
+  const shards = server.firstWhole === NO_WHOLE_DATABASE ? server.shards.slice(0, 1) : server.shards;
+  const lists = await Promise.all(
+    shards.map(async (shard) =>
+      ((await readIndexes(shard)) ?? []).filter(({ db }) => server.indexingShard(db) === shard),
+    ),
+  );
+  return lists.flat();
 }
 
 async function readDefinitions(shard: Shard, db: number): Promise<DataRecord[] | null> {
@@ -58,7 +70,7 @@ export class IndexCopier {
 
   /** The name of an index that the target has in a database, and that was not created here. */
   async findOwn(db: number): Promise<string | undefined> {
-    const names = await this.target.shards[0]!.request(['FT._LIST'], db);
+    const names = await this.target.indexingShard(db).request(['FT._LIST'], db);
     return Array.isArray(names)
       ? names.map(text).find((name) => !this.#created.has(`${db} ${name}`))
       : undefined;
@@ -72,9 +84,8 @@ export class IndexCopier {
     const name = words[command === 'FT.ALIASADD' ? 2 : 1];
     const wasSkipped = command !== 'FT.CREATE' && !this.#created.has(`${db} ${name}`);
     if (wasSkipped && command === 'FT.ALTER') return;
-    // Any node of a cluster defines an index for all.
     const reply = (await this.target.hasDatabase(db))
-      ? await this.target.shards[0]!.request(words, db)
+      ? await this.target.indexingShard(db).request(words, db)
       : new ReplyError('the target lacks the database');
     // The failure of FT.CREATE has been reported.
     if (wasSkipped) return;

@@ -37,13 +37,13 @@ export const hasExpired = (deadline: string, now: number): boolean =>
 
 export const needsValkey9 = (payload: Buffer): boolean => payload[0]! >= FIRST_FOREIGN_TYPE;
 
-/** In a cluster it has the key's slot. It is the same in every run, so that a repeated restore removes what was left. */
+/** In a cluster it has the key's slot, in any database. It is the same in every run, so that a repeated restore removes what was left. */
 export function temporaryName(key: string, isClustered: boolean, purpose = 'restoring'): string {
   const addon = openAddon();
-  const slot = addon.keySlot(key);
+  const slot = addon.hashSlot(key);
   for (let i = 0; ; i++) {
     const name = `${key}:kvasir-${purpose}-${i.toString(36)}`;
-    if (!isClustered || addon.keySlot(name) === slot) return name;
+    if (!isClustered || addon.hashSlot(name) === slot) return name;
   }
 }
 

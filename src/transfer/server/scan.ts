@@ -66,9 +66,11 @@ export async function requireNoOpenSlots(source: Deployment): Promise<boolean> {
  */
 export async function requireServedKeys(source: Deployment): Promise<void> {
   await source.each(async (shard) => {
+    const db = shard.firstDb;
+    // A shard that is down says so for any whole database.
     let key = 0;
-    while (!source.owns(shard, `${key}`)) key++;
-    const reply = await shard.request(['TYPE', key], shard.firstDb);
+    while (!source.isWhole(db) && !source.owns(shard, { db, key: `${key}` })) key++;
+    const reply = await shard.request(['TYPE', key], db);
     if (reply instanceof ReplyError && /^(CLUSTERDOWN|MASTERDOWN|LOADING)$/.test(reply.code))
       throw new NodeError(shard.name, `it may lack some keys, because it reports ${reply.message}`);
   });

@@ -1,6 +1,5 @@
 /** What a time series needs beyond a copy of its payload: its rules, and samples that the target computes. */
 
-import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Deployment } from './deployment.js';
 import { describeKey } from './key-state.js';
@@ -25,7 +24,7 @@ export async function readProperty(
   { db, key }: KeyName,
   name: string,
 ): Promise<Reply> {
-  const shard = deployment.shardOf(key);
+  const shard = deployment.shardOf({ db, key });
   let info = await shard.request(['TS.INFO', key], db);
   if (!Array.isArray(info)) {
     if (text(await shard.ask(['TYPE', key], db)) !== 'TSDB-TYPE') return null;
@@ -57,7 +56,8 @@ export async function readRules(
 /** Says why the target cannot have the rule, or returns null. */
 export function ruleObstacle(rule: CompactionRule, target: Deployment): string | null {
   const { db, key, destination } = rule;
-  if (!target.clustered || openAddon().keySlot(key) === openAddon().keySlot(destination)) return null;
+  if (!target.clustered || target.slotOf({ db, key }) === target.slotOf({ db, key: destination }))
+    return null;
   return `The compaction rule from ${describeKey(rule)} to ${describeKey({ db, key: destination })} needs both keys in one slot. Rename them with a common hash tag.`;
 }
 

@@ -3,6 +3,7 @@
 import { check } from '../../base/check.js';
 import { type Fields, hidesDatabases, infoRows, parseInfo } from '../../base/info-text.js';
 import { BUFFER_REPLIES, type CommandReply, ReplyError } from '../../base/reply-reader.js';
+import { asRedirection } from '../../base/whole-databases.js';
 import type { Address } from '../../client/address.js';
 import { type Access, type Argument, Connection } from '../../client/connection.js';
 import { NodeError, RefusalError } from '../../client/errors.js';
@@ -46,8 +47,10 @@ export const SCAN_BATCH_BYTES = 1 << 20;
 export const text = (reply: Reply | undefined): string =>
   Buffer.isBuffer(reply) ? reply.toString('latin1') : String(reply);
 
-const explain = ({ code, message }: ReplyError): string =>
-  code === 'MOVED' || code === 'ASK' ? `${message} (slots must not move during an import)` : message;
+const explain = ({ message }: ReplyError): string =>
+  /^(MOVED|ASK) /.test(asRedirection(message))
+    ? `${message} (slots must not move during an import)`
+    : message;
 
 /** An error reply has no fields. */
 export const infoFields = (reply: Reply | undefined): Fields =>

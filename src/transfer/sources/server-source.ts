@@ -7,7 +7,7 @@ import { Replication, type ReplicationContext } from '../follow/replication.js';
 import { deletes, type Policy } from '../policy.js';
 import type { Report } from '../report.js';
 import { Deployment } from '../server/deployment.js';
-import { readIndexes } from '../server/indexes.js';
+import { readAllIndexes } from '../server/indexes.js';
 import { readsAffectEviction, requireNoOpenSlots, requireServedKeys, scanRecords } from '../server/scan.js';
 import { hasLimits } from '../server/size-limits.js';
 import type { Source } from '../source.js';
@@ -31,7 +31,7 @@ export class ServerSource implements Source {
       report.warning('The source refuses CLUSTER NODES. Make sure that none of its slots is being migrated.');
     for await (const warning of serverWarnings(server, target, !this.mayFollow)) report.warning(warning);
     // The copy will take them from a snapshot, or from records().
-    if (this.mayFollow || server.confinement !== null) yield (await readIndexes(server.shards[0]!)) ?? [];
+    if (this.mayFollow || server.confinement !== null) yield await readAllIndexes(server);
     let hasKeys = false;
     for await (const records of scanRecords(server, await this.#previewsValues(target, policy, report))) {
       hasKeys ||= records.some(({ kind }) => kind !== 'library');
@@ -44,7 +44,7 @@ export class ServerSource implements Source {
 
   async *records(): AsyncGenerator<DataRecord[]> {
     const { server } = this;
-    if (server.confinement !== null) yield (await readIndexes(server.shards[0]!)) ?? [];
+    if (server.confinement !== null) yield await readAllIndexes(server);
     yield* scanRecords(server, true);
   }
 

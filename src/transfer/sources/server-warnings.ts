@@ -2,6 +2,7 @@
 
 import { printable } from '../../base/printable.js';
 import { ReplyError } from '../../base/reply-reader.js';
+import { NO_WHOLE_DATABASE } from '../../base/whole-databases.js';
 import { megabytes, readRoom } from '../../client/room.js';
 import { builtInModule } from '../../commands/modules.js';
 import { CommandTable, KNOWN_GROUPS } from '../../commands/registry.js';
@@ -37,10 +38,11 @@ function* seriesWarnings(
   source: Deployment,
   target: Deployment | null,
   used: readonly string[],
+  shardsAnyKeys: boolean,
 ): Generator<string> {
   if (source.info.valkey_version === undefined && used.some((name) => /^ts\.(in|de)crby$/.test(name)))
     yield 'Redis replicates TS.INCRBY and TS.DECRBY without its clock. Unless clients give a TIMESTAMP, the increments during the import get the time at which they reach the target.';
-  if (!target?.clustered) return;
+  if (target === null || !shardsAnyKeys) return;
   // The check reads no values from such a source.
   if (source.readsTouchKeys && used.some((name) => name.startsWith('ts.'))) yield UNCHECKED_RULES;
   const refused = QUERIES_BY_LABEL.filter((name) => used.includes(name));
@@ -85,7 +87,12 @@ export async function* serverWarnings(
       .map((name) => name.toUpperCase())
       .sort()
       .join(', ')}.`;
-  yield* seriesWarnings(source, target, used);
+  // Whole databases take every command of a standalone server.
+  const shardsAnyKeys =
+    target?.clustered === true &&
+    (target.firstWhole === NO_WHOLE_DATABASE ||
+      [...(await source.occupiedDatabases())].some((db) => target.isSharded(db)));
+  yield* seriesWarnings(source, target, used, shardsAnyKeys);
 
   if (source.readsTouchKeys)
     yield 'The source refuses CLIENT NO-TOUCH. A copy by SCAN makes its keys recently used; a copy by replication does not, but takes a second snapshot to verify.';
@@ -124,7 +131,7 @@ export async function* serverWarnings(
   if (users.length > 0)
     yield `ACL users are not copied: ${printable(users.join(', '))}. Create them on the target.`;
 
-  if (target?.clustered && !source.clustered)
+  if (shardsAnyKeys && !source.clustered)
     yield 'The target is a cluster. A command such as RENAME with keys in different slots stops the import.';
   if (target === null || to === undefined) return;
   const aheadMs = target.clockOffsetMs - source.clockOffsetMs;
@@ -132,7 +139,7 @@ export async function* serverWarnings(
     yield `Keys will expire ${Math.round(Math.abs(aheadMs) / 1000)} s ${aheadMs > 0 ? 'early' : 'late'} on the target, because its clock differs from the source's.`;
   for (const name of [...COMPARED_SETTINGS, ...CREATION_SETTINGS]) {
     const [theirs, ours] = [await from.setting(name), await to.setting(name)];
-    if (name === 'ts-compaction-policy' && theirs && target.clustered)
+    if (name === 'ts-compaction-policy' && theirs && shardsAnyKeys)
       yield 'In a cluster, ts-compaction-policy needs a hash tag in the key of each new series.';
     if (theirs === undefined || ours === undefined || normalized(name, theirs) === normalized(name, ours))
       continue;

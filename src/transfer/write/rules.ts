@@ -16,7 +16,7 @@ export async function copyRule(rule: CompactionRule, writer: Writer, warnings: F
   if ((await rulesFrom(target, rule)).some((other) => other.destination === destination)) return;
   await writer.send(rule, ['TS.CREATERULE', key, destination, 'AGGREGATION', ...aggregation]);
   // A new rule ignores the samples in its open bucket, until the newest one is repeated.
-  const [time] = (await target.shardOf(key).ask(['TS.GET', key], db)) as Reply[];
+  const [time] = (await target.shardOf(rule).ask(['TS.GET', key], db)) as Reply[];
   if (time === undefined) return;
 
   await writer.send(rule, ['TS.ADD', key, text(time), 'nan', 'ON_DUPLICATE', 'FIRST']);

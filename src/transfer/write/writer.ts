@@ -167,7 +167,7 @@ export class Writer {
       const refusal = refusalIn(request.args, replies[i]!);
       if (refusal === undefined || refusal.code === tolerated) return refusal === undefined;
       throw this.target
-        .shardOf(request.key)
+        .shardOf(request)
         .refusal(`${request.args[0]} of key ${describeKey(request)}`, refusal);
     });
   }
@@ -201,7 +201,7 @@ export class Writer {
     if (aside !== null) await this.send(aside, ['UNLINK', aside.key]);
     if (replacing !== null) {
       // The target may refuse the new value, so the old one stays until the rename if both fit.
-      const keepsOld = aside !== null && (await hasRoomFor(target.shardOf(key), key, data));
+      const keepsOld = aside !== null && (await hasRoomFor(target.shardOf(record), key, data));
       if (!keepsOld) await this.#run([{ db, key, args: ['UNLINK', key] }], replacing);
     } else if (await target.exists(record)) return false;
     await this.#sendCommands(aside ?? record);

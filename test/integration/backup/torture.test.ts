@@ -94,7 +94,7 @@ function faultsOf(shape: string, nodes: GroupNode[], lanes: Lane[], store: TestS
   };
   if (shape === 'cluster') {
     faults.migration = async (_, lane) => {
-      const slot = openAddon().keySlot(lane.key);
+      const slot = openAddon().hashSlot(lane.key);
       const move = async (): Promise<boolean> => {
         const owner = await lane.progress();
         const roles = await Promise.all(nodes.map(async (node) => (await node.info()).role));

@@ -35,6 +35,10 @@ export function seed(host: Host, values: readonly number[]): void {
 }
 
 export class GroupScenario extends Scenario {
+  constructor(seed: number) {
+    super(seed, false);
+  }
+
   protected override form(): void {
     const { simulation } = this;
     const { random, settings, network } = simulation;

@@ -3,6 +3,7 @@
  * last complete copy of a shard or a majority of the voters' files, and it copies and rolls back directories only while the other
  * nodes are reachable.
  */
+import { SLOTS } from '../../../src/base/slots.js';
 import { decodeSaved } from '../../../src/controller/file-format.js';
 import { holdersOf } from '../../../src/controller/metadata/state.js';
 import { copyOf, type Directory, hasAof, type Persistence } from './data.js';
@@ -23,11 +24,15 @@ export class Scenario {
   protected readonly backups = new Map<Host, Directory>();
   #isWriting = true;
 
-  constructor(seed: number) {
+  /** `mayBeWhole`: with some seeds, each list is a whole database. */
+  constructor(seed: number, mayBeWhole = true) {
+    const durable = seed % 5 !== 0;
+    const isWhole = mayBeWhole && durable && seed % 7 >= 5;
     this.simulation = new Simulation(seed, {
       minReplicas: seed % 4 === 0 ? 1 : 0,
-      durable: seed % 5 !== 0,
+      durable,
       sharesUsers: seed % 3 === 1,
+      ...(isWhole && { databases: { count: SLOTS, firstWhole: 1 }, requireFullCoverage: true }),
     });
   }
 
@@ -390,7 +395,7 @@ export class Scenario {
         host.start();
       },
       'mode off and on': () => {
-        if (settings.minReplicas > 0) return;
+        if (settings.minReplicas > 0 || settings.databases !== undefined) return;
         if (random.chance(0.5)) this.#migrate();
         this.#switchMode(false);
         this.#switchMode(true);

@@ -1,5 +1,6 @@
 /** One simulated process: the real host, control plane and slot migration, on a simulated clock, disk, network and core. */
 
+import { wholeDatabaseIn } from '../../../src/base/whole-databases.js';
 import { ControlPlane } from '../../../src/cluster/control-plane.js';
 import { Migrations } from '../../../src/cluster/migration/migrations.js';
 import type { Link } from '../../../src/cluster/view/node.js';
@@ -275,9 +276,13 @@ export class SimServer implements Endpoint {
 
   // ------------------------------------------------------------------ data
 
+  /** The list of a slot is in its whole database, if it has one. */
   serves(slot: number): boolean {
-    const { myself, table, up } = this.plane.topology.view;
-    return this.isLoaded && up && table.owner(slot) === myself && !table.unclaimed.has(slot);
+    const { myself, table, up, servedDatabases = 0 } = this.plane.topology.view;
+    const { databases } = this.host.settings;
+    const whole = databases === undefined ? null : wholeDatabaseIn(databases, slot);
+    const isUp = whole === null ? up : whole < servedDatabases;
+    return this.isLoaded && isUp && table.owner(slot) === myself && !table.unclaimed.has(slot);
   }
 
   /** A request that this node does not serve gets no answer. */

@@ -1,6 +1,7 @@
 /** A simulated durable cluster. A seed determines the whole run. After each turn of a node, its invariants are verified. */
 
 import { SLOTS } from '../../../src/base/slots.js';
+import type { DatabaseLayout } from '../../../src/base/whole-databases.js';
 import { decodeFrame, frameKind } from '../../../src/bus/frames.js';
 import { Pending } from '../../../src/cluster/pending.js';
 import type { Outcome } from '../../../src/cluster/topology.js';
@@ -32,6 +33,8 @@ export interface SimSettings {
   readonly requireFullCoverage: boolean;
   readonly durable: boolean;
   readonly sharesUsers: boolean;
+  /** Without it, the nodes are of a release that has no whole databases. */
+  readonly databases?: DatabaseLayout;
 }
 
 const DEFAULTS: SimSettings = {

@@ -1,4 +1,5 @@
 /** The settings of a cluster round (round.ts). */
+import { NO_WHOLE_DATABASE } from '../../../src/base/whole-databases.js';
 import type { Random } from '../../interop/differential/random.js';
 import { FAILOVER_PORT, nodeAddress, PORT } from '../../support/namespaces.js';
 import type { Parameters, Program } from '../walk/process.js';
@@ -36,6 +37,8 @@ export interface Plan {
   readonly nodeTimeoutMs: number;
   readonly persistence: Persistence;
   readonly databases: number;
+  /** first-whole-database */
+  readonly firstWhole: number;
   readonly parameters: Parameters;
 }
 
@@ -50,7 +53,8 @@ export function drawPlan(random: Random, mode: Mode): Plan {
   const replicas = random.pick([1, 1, 2]);
   const nodeTimeoutMs = random.pick([1000, 1500, 2000]);
   const persistence = random.pick(['none', 'rdb', 'everysec', 'always', 'always'] as const);
-  const databases = random.pick([1, 3]);
+  const firstWhole = mode === 'durable' && random.chance(0.5) ? 1 : NO_WHOLE_DATABASE;
+  const databases = firstWhole === NO_WHOLE_DATABASE ? random.pick([1, 3]) : 6;
   const disklessLoad = random.pick(['disabled', 'swapdb']);
   const parameters: Parameters = {
     'protected-mode': 'no',
@@ -76,8 +80,9 @@ export function drawPlan(random: Random, mode: Mode): Plan {
     'shutdown-timeout': 1,
     ...PERSISTENCE[persistence],
     ...(mode === 'durable' && { 'durable-replication': 'yes' }),
+    ...(firstWhole !== NO_WHOLE_DATABASE && { 'first-whole-database': firstWhole }),
   };
-  const plan = { replicas, witnesses: 0, nodeTimeoutMs, persistence, databases, parameters };
+  const plan = { replicas, witnesses: 0, nodeTimeoutMs, persistence, databases, firstWhole, parameters };
   return mode === 'group' ? asGroup(random, plan) : plan;
 }
 

@@ -4,6 +4,8 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { NO_WHOLE_DATABASE } from '../../../src/base/whole-databases.js';
+import { keySlot } from '../../../src/client/key-slot.js';
 import { Random } from '../../interop/differential/random.js';
 import { Finding } from '../walk/process.js';
 import { Cluster } from './cluster.js';
@@ -60,6 +62,7 @@ export class ClusterRound {
     const statistics = [
       `${cluster.hosts.length} nodes`,
       `persistence ${cluster.plan.persistence}`,
+      ...(cluster.plan.firstWhole === NO_WHOLE_DATABASE ? [] : ['whole databases']),
       `${this.#episodes} episodes`,
       `${cluster.hosts.flatMap(({ processes }) => processes.slice(1)).length} restarts`,
       `${cluster.eventsSince(0).filter(isPromotion).length} failovers`,
@@ -85,15 +88,15 @@ export class ClusterRound {
     const faultSeed = this.#random.word();
     cluster.note(JSON.stringify(cluster.plan));
     await cluster.form();
-    const slotOf = async (key: string) =>
-      cluster.isGroup ? 0 : Number(await cluster.nodes[0]!.process.call('CLUSTER', 'KEYSLOT', key));
+    const slotOf = (db: number, key: string) =>
+      cluster.isGroup ? 0 : keySlot(cluster.plan.firstWhole, db, key);
     for (const tag of TAGS) {
       const database = this.#random.int(0, cluster.plan.databases - 1);
       this.#workloads.push(
-        new Workload(cluster, this.#random, this.#counts, tag, await slotOf(tag), database),
+        new Workload(cluster, this.#random, this.#counts, tag, slotOf(database, tag), database),
       );
     }
-    this.#queue = new JobQueue(cluster, this.#counts, await slotOf(QUEUE_NAME));
+    this.#queue = new JobQueue(cluster, this.#counts, slotOf(0, QUEUE_NAME));
     if (this.settings.mode !== 'valkey') this.#searches = new Searches(cluster, this.#workloads[0]!.database);
     this.#checkpoint = await this.#settle();
     if (isDurable(this.settings.mode)) {
@@ -150,8 +153,8 @@ export class ClusterRound {
       return { slots, jobs: await this.#queue.verify(view.ownerOf(this.#queue.slot)!) };
     };
     return settle(this.#cluster, isWanted, read, async (state, view) => {
-      await this.#searches?.create(view.primaries[0]!);
-      await this.#searches?.check(state, (key) => key.startsWith('{'));
+      await this.#searches?.create(view);
+      await this.#searches?.check(view, state, (key) => key.startsWith('{'));
     });
   }
 

@@ -1,5 +1,7 @@
 /** A search index on the hashes that the workloads write, queried on random nodes during the faults. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isWholeDatabase, slotOfWholeDatabase } from '../../../src/base/whole-databases.js';
 import type { Random } from '../../interop/differential/random.js';
 import { RespError, type RespValue } from '../../support/resp-client.js';
 import { CLUSTER_INDEX, checkIndex, SCHEMA } from '../indexes.js';
@@ -7,6 +9,7 @@ import { keysOf, type State } from '../state.js';
 import { Finding } from '../walk/process.js';
 import type { Cluster, Node } from './cluster.js';
 import { isDurable } from './plan.js';
+import type { View } from './settle.js';
 
 const PAUSE_MS = 200;
 const QUERY = ['FT.SEARCH', CLUSTER_INDEX, '*', 'NOCONTENT', 'LIMIT', 0, 10_000, 'TIMEOUT', 1000];
@@ -21,8 +24,17 @@ export class Searches {
     private readonly database: number,
   ) {}
 
+  /** The nodes that answer queries. Only its owner serves a whole database. */
+  #answering(view: View): Node[] {
+    const { nodes, plan } = this.cluster;
+    return isWholeDatabase(plan.firstWhole, this.database)
+      ? [view.ownerOf(slotOfWholeDatabase(this.database))!]
+      : nodes.filter(({ isWitness }) => !isWitness);
+  }
+
   /** Only a durable cluster must keep the index. */
-  async create({ process }: Node): Promise<void> {
+  async create(view: View): Promise<void> {
+    const { process } = this.#answering(view).find((node) => view.primaries.includes(node))!;
     if (this.#isCreated && isDurable(this.cluster.settings.mode)) return;
     // Not on the control connection, because a group's demoted primary closes those that have written.
     const client = await process.connect();
@@ -38,9 +50,9 @@ export class Searches {
   }
 
   /** @throws unless every node's answers agree with the keys */
-  async check(state: State, isWanted: (key: string) => boolean): Promise<void> {
+  async check(view: View, state: State, isWanted: (key: string) => boolean): Promise<void> {
     const scan = keysOf(state, this.database);
-    for (const { process } of this.cluster.nodes.filter(({ isWitness }) => !isWitness)) {
+    for (const { process } of this.#answering(view)) {
       await process.call('SELECT', this.database);
       await checkIndex((...args) => process.call(...args), CLUSTER_INDEX, scan, isWanted);
     }

@@ -1,7 +1,9 @@
 /** The clients of one slot: appends, transfers, pushes, blocking pops and reads, recorded in a `History`. */
+
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { asRedirection } from '../../../src/base/whole-databases.js';
 import type { Random } from '../../interop/differential/random.js';
 import { clientAddress, FAILOVER_PORT, PORT } from '../../support/namespaces.js';
 import { type RespArgument, RespClient, RespError, type RespValue } from '../../support/resp-client.js';
@@ -75,13 +77,13 @@ class Client {
     if (errors.length === 0) return { outcome: 'acknowledged', reply, witness };
     const servers = this.#route === 'failover-port' ? this.cluster.hosts : [node];
     const isRefusal = ({ message }: RespError) =>
-      REFUSAL.test(message) ||
+      REFUSAL.test(asRedirection(message)) ||
       // Under gossip, a replica redirects writes from the moment of its demotion.
       (this.cluster.settings.mode !== 'default' && message.startsWith('READONLY')) ||
       (servers.some(({ hasHadFullDisk }) => hasHadFullDisk) && message.startsWith('MISCONF'));
     if (!(reply instanceof RespError) || !errors.every(isRefusal))
       throw new Finding(`${node.name}: ${JSON.stringify(commands)} got ${JSON.stringify(replies)}`);
-    const reason = errors[0]!.message;
+    const reason = asRedirection(errors[0]!.message);
     const owner = this.cluster.nodesAndGuests.find(({ address }) => reason.endsWith(` ${address}:${PORT}`));
     if (owner !== undefined || this.random.chance(0.2)) this.#moveTo(owner);
     return { outcome: 'refused', reason: `${node.name}: ${reason}` };

@@ -172,6 +172,6 @@ test.each([
 });
 
 test('every slot has a tag', () => {
-  const slots = Array.from(newNaming(1).tags, (tag) => openAddon().keySlot(tag));
+  const slots = Array.from(newNaming(1).tags, (tag) => openAddon().hashSlot(tag));
   expect(slots).toEqual([...Array(16_384).keys()]);
 });

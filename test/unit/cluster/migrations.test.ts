@@ -194,6 +194,7 @@ class Node {
         mockCluster.aborts.push(() => mockCluster.node(peer).migrations.peerAborted(this.name, name, reason)),
       selectDatabaseZero: () => {},
       bytesReceived: () => this.heard,
+      targetRefusal: () => null,
       myReplicas: () => this.replicas,
       isCommitted: () => true,
       replicaLinks: () => this.links,

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <cstring>
 
+#include "base/hashing/whole_databases.h"
 #include "base/strings/slice.h"
 
 namespace kvasir {
@@ -48,8 +49,8 @@ inline uint16_t crc16(const Slice& s) {
 }
 
 // 0..16383. Only the hash tag counts if there is one: the text between the first '{' and the next '}', unless
-// empty.
-[[gnu::noinline]] inline unsigned key_slot(const Slice& key) {
+// empty. This is not the slot of a key in a whole database: see key_slot().
+[[gnu::noinline]] inline unsigned hash_slot(const Slice& key) {
   Slice hashed = key;
   if (key.size != 0) {
     if (const auto* open = static_cast<const char*>(memchr(key.data, '{', key.size))) {
@@ -62,6 +63,11 @@ inline uint16_t crc16(const Slice& s) {
     }
   }
   return crc16(hashed) & (kSlotCount - 1);
+}
+
+// The slot of a key or sharded channel of database `db` in a cluster.
+inline int key_slot(WholeDatabases whole, int db, const Slice& key) {
+  return whole.contains(db) ? slot_of_whole_database(db) : static_cast<int>(hash_slot(key));
 }
 
 }  // namespace kvasir

@@ -15,7 +15,8 @@ struct WholeDatabases {
   }
 };
 
-// The number with its 14 bits reversed, which spreads consecutive databases evenly over ranges of slots.
+// The number with its 14 bits reversed, which spreads consecutive databases evenly over ranges of slots. The
+// function is its own inverse.
 constexpr int slot_of_whole_database(int db) {
   auto bits = static_cast<unsigned>(db);
   bits = (bits & 0x5555) << 1 | (bits >> 1 & 0x5555);

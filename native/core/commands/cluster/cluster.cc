@@ -31,7 +31,7 @@ void asking_command(Call& call) {
 }
 
 void keyslot_command(Call& call) {
-  if (clustered(call)) call.reply().integer(static_cast<int64_t>(key_slot(call.arg(2))));
+  if (clustered(call)) call.reply().integer(call.ks().slot_of(call.client.db, call.arg(2)));
 }
 
 size_t keys_of(const Call& call, int64_t slot) {
@@ -74,7 +74,7 @@ void flushslot_command(Call& call) {
   }
   // Tells the control plane, because a running migration of the slot would bring the keys back, or finish
   // without them.
-  if (!call.is_replay()) call.core.hooks->emit(FlushedEvent{static_cast<int>(slot)});
+  if (!call.is_replay()) call.core.hooks->emit(FlushedEvent{std::vector{static_cast<int>(slot)}});
   Keyspace& ks = call.ks();
   // Propagate the command itself, even if the slot was empty.
   call.propagation().force();

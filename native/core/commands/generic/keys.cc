@@ -132,13 +132,21 @@ void rename_command(Call& call) { rename(call, false); }
 void renamenx_command(Call& call) { rename(call, true); }
 
 // MOVE key db [REPLACE]
+// In a cluster, a key would change its slot. True: an error was replied.
+bool refuse_other_whole_database(const Call& call, int to) {
+  const int from = call.client.db;
+  if (from == to || !(call.ks().has_whole_slot(from) || call.ks().has_whole_slot(to))) return false;
+  call.reply().error("ERR Keys cannot be moved or copied into or out of a whole database in cluster mode");
+  return true;
+}
+
 void move_command(Call& call) {
   const bool replace = call.argc() > 3;
   if (replace && (call.argc() > 4 || !equals_nocase(call.arg(3), "replace"))) return call.syntax_error();
   Keyspace& ks = call.ks();
   Database& from = call.db();
   int id;
-  if (!parse_database(call, 2, &id)) return;
+  if (!parse_database(call, 2, &id) || refuse_other_whole_database(call, id)) return;
   Database& to = ks.db(id);
   if (&from == &to) return call.reply().error(kSameObject);
   const KeyRef k = call.key(1);
@@ -171,6 +179,7 @@ void copy_command(Call& call) {
       return call.syntax_error();
     }
   }
+  if (refuse_other_whole_database(call, id)) return;
   Database& to = ks.db(id);
   const KeyRef source = call.key(1);
   const KeyRef target = call.key(2);

@@ -74,7 +74,9 @@ bool parse_scan_options(const Call& call, ScanOf of, int from, ScanOptions* out)
   return true;
 }
 
-int pattern_slot(Slice pattern) {
+int pattern_slot(const Call& call, Slice pattern) {
+  const auto slot_of = [&](Slice key) { return call.ks().slot_of(call.client.db, key); };
+  if (call.ks().whole.contains(call.client.db)) return slot_of(pattern);
   bool tag_possible = true;
   size_t open = pattern.size;  // position of the first '{'
   for (size_t i = 0; i < pattern.size; i++) {
@@ -84,11 +86,11 @@ int pattern_slot(Slice pattern) {
     if (c == '{' && tag_possible && open == pattern.size) {
       open = i;
     } else if (c == '}' && open < i && tag_possible) {
-      if (i > open + 1) return static_cast<int>(key_slot({pattern.data, i + 1}));
+      if (i > open + 1) return slot_of({pattern.data, i + 1});
       tag_possible = false;  // an empty "{}" means that the key has no hash tag
     }
   }
-  return static_cast<int>(key_slot(pattern));
+  return slot_of(pattern);
 }
 
 namespace {
@@ -98,7 +100,7 @@ void keys_command(Call& call) {
   Database& db = call.db();
   const Slice pattern = call.arg(1);
   const bool all = pattern == Slice("*");
-  const int only = ks.clustered() && !all ? pattern_slot(pattern) : -1;
+  const int only = ks.clustered() && !all ? pattern_slot(call, pattern) : -1;
   if (list_keys_in_slices(call, pattern, only)) return;
   Reply& reply = call.reply();
   const Output::Mark start = reply.begin_aggregate();
@@ -128,7 +130,7 @@ uint64_t scan_slots(Call& call, const ScanOptions& options, uint64_t cursor, int
     if (!options.any_type && e->type() != options.type) return;
     if (options.filtered && !glob_match(options.pattern, e->key())) return;
     // Deleting an expired key does not move the entries found so far.
-    if (ks.expire_if_due(db, ks.ref(e->key()), *e) != Expiry::kValid) return;
+    if (ks.expire_if_due(db, ks.ref(db, e->key()), *e) != Expiry::kValid) return;
     found->push_back(e);
   };
   // Bound the work in a sparse table to 10 * COUNT steps.
@@ -147,6 +149,20 @@ void reply_scan(const Call& call, Slice cursor, const std::vector<const Entry*>&
   for (const Entry* e : found) reply.bulk(e->key());
 }
 
+// A fingerprint of this server's hash order. A cursor is only valid for the same order.
+uint64_t hash_order() { return hash_bytes("clusterscan"); }
+
+// A whole database needs no slot in its cursors, so they carry the hash order in those bits. A cursor from
+// before a move or a failover restarts the scan.
+uint64_t scan_whole_database(Call& call, const ScanOptions& options, std::vector<const Entry*>* found) {
+  constexpr uint64_t kSlotMask = kSlotCount - 1;
+  const uint64_t order = hash_order() & kSlotMask;
+  const int slot = slot_of_whole_database(call.client.db);
+  const uint64_t position = (options.cursor & kSlotMask) == order ? options.cursor & ~kSlotMask : 0;
+  const uint64_t next = scan_slots(call, options, position | static_cast<uint64_t>(slot), slot, slot, found);
+  return next == 0 ? 0 : (next & ~kSlotMask) | order;
+}
+
 void scan_command(Call& call) {
   ScanOptions options;
   if (!parse_scan_cursor(call, 1, &options) || !parse_scan_options(call, ScanOf::kKeys, 2, &options)) return;
@@ -154,11 +170,13 @@ void scan_command(Call& call) {
   int first = 0;
   int last = ks.clustered() ? Database::kSlots - 1 : 0;
   if (ks.clustered() && options.filtered) {
-    const int only = pattern_slot(options.pattern);
+    const int only = pattern_slot(call, options.pattern);
     if (only >= 0) first = last = only;
   }
   std::vector<const Entry*> found;
-  const uint64_t cursor = scan_slots(call, options, options.cursor, first, last, &found);
+  const uint64_t cursor = ks.has_whole_slot(call.client.db)
+                              ? scan_whole_database(call, options, &found)
+                              : scan_slots(call, options, options.cursor, first, last, &found);
   char digits[24];
   reply_scan(call, {digits, format_u64(digits, cursor)}, found);
 }
@@ -170,7 +188,7 @@ std::vector<std::string> find_slot_tags() {
   constexpr std::string_view kDigits = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
   std::vector<std::string> found(kSlotCount);
   const auto note = [&](const std::string& text) {
-    std::string& place = found[key_slot(text)];
+    std::string& place = found[hash_slot(text)];
     if (place.empty()) place = text;
   };
   // Three characters cover every slot.
@@ -193,9 +211,9 @@ const std::string& slot_tag(int slot) {
   return tags[static_cast<size_t>(slot)];
 }
 
-// A six-character fingerprint of this server's hash order. A cursor is only valid for the same order.
+// hash_order() in six characters.
 std::string order_print() {
-  auto print = static_cast<uint32_t>(hash_bytes("clusterscan"));
+  auto print = static_cast<uint32_t>(hash_order());
   std::string text(6, '0');
   for (size_t i = text.size(); i-- > 0; print >>= 6) text[i] = static_cast<char>('0' + (print & 0x3f));
   return text;
@@ -210,7 +228,7 @@ bool parse_cluster_cursor(Slice text, int* slot, uint64_t* cursor) {
   const size_t local = tag == std::string_view::npos ? tag : s.find('-', tag + 1);
   if (local == std::string_view::npos) return false;
   const std::string_view hashed = s.substr(tag + 1, local - tag - 1);
-  *slot = static_cast<int>(key_slot({hashed.data(), hashed.size()}));
+  *slot = static_cast<int>(hash_slot({hashed.data(), hashed.size()}));
   const std::string_view digits = s.substr(local + 1);
   if (!parse_u64({digits.data(), digits.size()}, cursor)) return false;
   if (s.substr(0, tag) != order_print()) *cursor = 0;
@@ -222,7 +240,8 @@ void clusterscan_command(Call& call) {
   if (!call.ks().clustered()) return call.reply().error("ERR This instance has cluster support disabled");
   ScanOptions options;
   if (!parse_scan_options(call, ScanOf::kCluster, 2, &options)) return;
-  const int matched = options.filtered ? pattern_slot(options.pattern) : -1;
+  const bool has_one_slot = options.filtered || call.ks().whole.contains(call.client.db);
+  const int matched = has_one_slot ? pattern_slot(call, options.pattern) : -1;
   const bool nothing = options.slot >= 0 && matched >= 0 && options.slot != matched;
   if (call.arg(1) == Slice("0")) {
     const int slot = options.slot >= 0 ? options.slot : std::max(matched, 0);

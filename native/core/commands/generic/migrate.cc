@@ -129,7 +129,8 @@ bool add_linked_keys(const Call& call, const Options& o, KeyMigration* migration
       return false;
     }
     // REPLACE is only for the named keys: a tool has compared no others.
-    append_restore(call.core, *call.db().find(call.ks().ref(key)), false, &migration->commands);
+    append_restore(call.core, *call.db().find(call.ks().ref(call.client.db, key)), false,
+                   &migration->commands);
     migration->keys.push_back(std::move(key));
   }
   return true;
@@ -185,7 +186,7 @@ void migrate_command(Call& call) {
 
 bool append_respelled_restore(Core& core, KeyMigration* migration, size_t index) {
   Keyspace& ks = core.keyspace;
-  const Entry* e = ks.db(migration->source_db).find(ks.ref(migration->keys[index]));
+  const Entry* e = ks.db(migration->source_db).find(ks.ref(migration->source_db, migration->keys[index]));
   if (e == nullptr || e->type() == Type::kString) return false;
   // REPLACE is the fifth word of a RESTORE.
   const bool replace = migration->commands.starts_with("*5");
@@ -201,7 +202,7 @@ std::vector<Slice> delete_migrated_keys(Keyspace& ks, const KeyMigration& migrat
   for (size_t i = 0; i < migration.accepted.size(); i++) {
     const Slice key = migration.keys[i];
     if (!migration.accepted[i] || std::binary_search(kept.begin(), kept.end(), migration.keys[i])) continue;
-    if (!KeyWriter(ks, db, ks.ref(key), Lookup::kRaw).del(ks.lazyfree_server_del)) continue;
+    if (!KeyWriter(ks, db, ks.ref(db, key), Lookup::kRaw).del(ks.lazyfree_server_del)) continue;
     if (del.empty()) del.emplace_back("DEL");
     del.push_back(key);
   }

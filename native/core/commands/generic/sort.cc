@@ -3,7 +3,6 @@
 #include <memory>
 #include <vector>
 
-#include "base/hashing/crc16.h"
 #include "base/math/numbers.h"
 #include "commands/float_args.h"
 #include "commands/found_value.h"
@@ -36,7 +35,7 @@ struct SortOptions {
 
 // In cluster mode, patterns may only lead to keys of the slot that is being sorted.
 bool slot_allowed(const Call& call, Slice pattern, const char* option) {
-  if (!call.ks().clustered() || pattern_slot(pattern) == static_cast<int>(key_slot(call.arg(1)))) return true;
+  if (!call.ks().clustered() || pattern_slot(call, pattern) == call.key(1).slot) return true;
   call.reply().errorf(
       "ERR %s option of SORT denied in Cluster mode when keys formed by the pattern may be in different "
       "slots.",

@@ -36,7 +36,7 @@ void SortLookup::prepare(size_t i, const Wanted& wanted) {
   l.wanted = wanted;
   if (wanted.pattern->element() || !wanted.pattern->refers()) return;
   wanted.pattern->key_of(wanted.element, &l.key);
-  const KeyRef k = call_.ks().ref(l.key);
+  const KeyRef k = call_.ks().ref(call_.client.db, l.key);
   l.hash = k.hash;
   l.slot = k.slot;
   call_.db().prefetch_bucket(k);
@@ -46,7 +46,7 @@ void SortLookup::add_copied_value(const Wanted& wanted, size_t* bytes) {
   if (!wanted.pattern->refers() || wanted.pattern->has_field()) return;
   std::string& key = batch_[0].key;
   wanted.pattern->key_of(wanted.element, &key);
-  const Entry* const e = call_.db().find(call_.ks().ref(key));
+  const Entry* const e = call_.db().find(call_.ks().ref(call_.client.db, key));
   if (e != nullptr && e->is_compressed()) *bytes += e->string_size();
   if (e != nullptr && e->is_cold() && (*bytes += e->cold_bytes()) <= kMaxPrefetchedColdBytes)
     call_.core.tier->prefetch(e->cold_ref());

@@ -11,6 +11,16 @@ namespace {
 
 void dbsize_command(Call& call) { call.reply().integer(static_cast<int64_t>(call.db().size())); }
 
+// Whether the flush would delete the only copy of a slot that is being handed over.
+bool has_accepted_data(const Core& core, const Database& db) {
+  if (core.keyspace.whole.contains(db.id()))
+    return core.accepted_slots.test(static_cast<size_t>(slot_of_whole_database(db.id())));
+  for (int slot = db.next_with_dicts(0); slot < Database::kSlots; slot = db.next_with_dicts(slot + 1)) {
+    if (core.accepted_slots.test(static_cast<size_t>(slot)) && !db.slot(slot)->keys.empty()) return true;
+  }
+  return false;
+}
+
 // False: an error was replied.
 bool flush(Call& call, int db) {
   bool async = call.core.settings.lazyfree_lazy_user_flush;
@@ -22,7 +32,8 @@ bool flush(Call& call, int db) {
     call.syntax_error();
     return false;
   }
-  if (call.core.accepted_slots.any() && !call.is_replay() && (db < 0 || call.db().all_keys() > 0)) {
+  if (call.core.accepted_slots.any() && !call.is_replay() &&
+      (db < 0 || has_accepted_data(call.core, call.db()))) {
     call.reply().error("TRYAGAIN Migrated slots are being handed over to this node");
     return false;
   }

@@ -83,7 +83,7 @@ std::vector<DefaultRule> default_rules(std::string_view policy, Slice key) {
 
 void create_destination(const Call& call, KeyWriter& source, const DefaultRule& wanted) {
   const Rule& rule = wanted.rule;
-  KeyWriter key = write_key(call, call.ks().ref(rule.destination.slice()));
+  KeyWriter key = write_key(call, call.ks().ref(call.client.db, rule.destination.slice()));
   if (key.exists()) return;
   const TimeSeriesSettings& settings = call.core.settings.time_series;
   const std::string duration = std::to_string(rule.buckets.duration);
@@ -210,7 +210,7 @@ bool create_for_sample(const Call& call, KeyWriter& key, int from) {
   if (rules.size() > Series::kMaxRules) return fail(call, "ts-compaction-policy has too many rules");
   for (const DefaultRule& wanted : rules) {
     const Slice name = wanted.rule.destination.slice();
-    if (call.ks().ref(name).slot != call.ks().ref(key.name()).slot)
+    if (call.ks().ref(call.client.db, name).slot != call.ks().ref(call.client.db, key.name()).slot)
       return fail(call, "in a cluster, ts-compaction-policy needs a key with a hash tag");
     if (!check_linked_key(call, name, kKeyInsert)) return false;
   }

@@ -61,7 +61,8 @@ bool parse_grouping(const Call& call, Words words, const RangeQuery& query, Grou
 }
 
 bool parse_filter(const Call& call, Words words, std::vector<Matcher>* out) {
-  if (!call.ks().clustered()) return parse_matchers(call, words, out);
+  if (!call.ks().clustered() || call.ks().whole.contains(call.client.db))
+    return parse_matchers(call, words, out);
   call.reply().error("ERR '" + call.command.fullname + "' is not supported in cluster mode");
   return false;
 }

@@ -9,20 +9,20 @@ namespace kvasir::ts {
 namespace {
 
 // A restored value can name any key.
-bool can_link(const Keyspace& ks, Slice a, Slice b) {
-  return a != b && (!ks.clustered() || key_slot(a) == key_slot(b));
+bool can_link(const Keyspace& ks, int db, Slice a, Slice b) {
+  return a != b && ks.slot_of(db, a) == ks.slot_of(db, b);
 }
 
 const Series* peek_other(const Keyspace& ks, Database& db, Slice own, const Text& other) {
-  if (!can_link(ks, own, other.slice())) return nullptr;
-  const Entry* const e = db.find(ks.ref(other.slice()));
+  if (!can_link(ks, db.id(), own, other.slice())) return nullptr;
+  const Entry* const e = db.find(ks.ref(db, other.slice()));
   return e == nullptr || ks.expired(*e) ? nullptr : series_in(e);
 }
 
 // Calls visit(std::string_view) with the other key of each linked rule from or to this key.
 template <class Visit>
 void for_each_link(const Keyspace& ks, Database& db, Slice key, const Visit& visit) {
-  const Series* const series = series_in(db.find(ks.ref(key)));
+  const Series* const series = series_in(db.find(ks.ref(db, key)));
   if (series == nullptr) return;
   for (const Text& name : series->source) {
     const Series* const source = peek_other(ks, db, key, name);
@@ -37,8 +37,8 @@ void for_each_link(const Keyspace& ks, Database& db, Slice key, const Visit& vis
 // Calls use(KeyWriter&, const Series&) if the other key is a series, and returns its result.
 template <class Use>
 bool open_other(const Call& call, Slice own, const Text& other, const Use& use) {
-  if (!can_link(call.ks(), own, other.slice())) return false;
-  KeyWriter key = write_key(call, call.ks().ref(other.slice()));
+  if (!can_link(call.ks(), call.client.db, own, other.slice())) return false;
+  KeyWriter key = write_key(call, call.ks().ref(call.client.db, other.slice()));
   const Series* const series = series_in(key.entry());
   return series != nullptr && use(key, *series);
 }
@@ -162,7 +162,7 @@ void relink_renamed(const Call& call, Slice from, Slice to) {
     key.changed_uncounted();
     return true;
   };
-  KeyWriter renamed = write_key(call, call.ks().ref(to), Lookup::kRaw);
+  KeyWriter renamed = write_key(call, call.ks().ref(call.client.db, to), Lookup::kRaw);
   Series& series = as_series(renamed.edit());
   std::erase_if(series.rules, [&](const Rule& rule) {
     return !open_other(call, to, rule.destination, relink_destination);

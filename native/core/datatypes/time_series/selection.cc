@@ -66,7 +66,8 @@ std::optional<RangeInput> Selection::take(size_t i) {
   std::optional<RangeInput> input = peek(i);
   Candidate& candidate = candidates_[i];
   if (candidate.is_live && touches_)
-    ks_.lookup_read(db_, ks_.ref(key(i)), Keyspace::kNoStats | Keyspace::kNoExpire | Keyspace::kNoNotify);
+    ks_.lookup_read(db_, ks_.ref(db_, key(i)),
+                    Keyspace::kNoStats | Keyspace::kNoExpire | Keyspace::kNoNotify);
   candidate.is_live = false;
   candidate.copy.reset();
   return input;

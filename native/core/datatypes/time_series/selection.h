@@ -44,7 +44,7 @@ class Selection final : public KeyReader {
   };
 
   [[nodiscard]] Slice key_of(const Candidate& c) const { return {keys_.data() + c.offset, c.size}; }
-  [[nodiscard]] const Entry* find_entry(Slice key) const { return db_.find(ks_.ref(key)); }
+  [[nodiscard]] const Entry* find_entry(Slice key) const { return db_.find(ks_.ref(db_, key)); }
   [[nodiscard]] bool matches(const Entry* e) const;
   [[nodiscard]] RangeInput read(const Entry& e) const;
   void preserve(const Entry& e);

@@ -73,7 +73,7 @@ bool finish_migration(Core& core, const SlotExports& exports, const ReplicationL
                       Propagator& propagator, Waits& waits) {
   CHECK(core.migration != nullptr);
   KeyMigration& migration = *core.migration;
-  const int slot = core.keyspace.ref(migration.keys.front()).slot;
+  const int slot = core.keyspace.ref(migration.source_db, migration.keys.front()).slot;
   if (!owns_migrating_keys(core, slot)) {
     if (!migration.done) core.migrate_transport->cancel();
     migration.accepted.clear();

@@ -9,6 +9,7 @@
 #include "engine/admission.h"
 #include "engine/cluster/export_snapshot.h"
 #include "persist/aof/aof_object.h"
+#include "search/index/saved_indexes.h"
 #include "state/clients/client_registry.h"
 #include "state/core.h"
 #include "state/events.h"
@@ -215,6 +216,11 @@ int SlotExports::begin(Client* client, const std::vector<int>& slots, std::strin
   job->walk = core_.keyspace.start_walk(job->snapshot.get(),
                                         [&](int slot) { return job->slots.test(static_cast<size_t>(slot)); });
   if (job->walk == nullptr) return EAGAIN;
+  for (const int slot : slots) {
+    // Later changes of these definitions are forwarded like writes.
+    if (const int db = core_.keyspace.whole_database_in(slot); db >= 0 && !core_.search->indexes(db).empty())
+      job->emit_bytes(search::definition_commands(*core_.search, db));
+  }
   slots_ |= job->slots;
   jobs_.push_back(std::move(job));
   parts_.admission.export_begun();

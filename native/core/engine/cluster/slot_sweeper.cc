@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/system/clock.h"
+#include "engine/replication/propagator.h"
+#include "search/index/catalog.h"
 #include "state/events.h"
 
 namespace kvasir {
@@ -11,6 +13,11 @@ namespace {
 constexpr size_t kChainsPerStep = 32;
 constexpr uint64_t kMinSweepSliceUs = 250, kMaxSweepSliceUs = 1000;
 }  // namespace
+
+bool SlotSweeper::has_data(int slot) const {
+  const int db = core_->keyspace.whole_database_in(slot);
+  return core_->keyspace.keys_in_slot(slot) > 0 || (db >= 0 && !core_->search->indexes(db).empty());
+}
 
 void SlotSweeper::sweep(int slot) {
   // A queued slot is hidden. So are the slots of a failed import, and their job reveals them.
@@ -45,12 +52,25 @@ void SlotSweeper::forget() {
   core_->hooks->emit(SlotsSweptEvent{});
 }
 
+void SlotSweeper::flush_whole_database(int db) {
+  Keyspace& ks = core_->keyspace;
+  if (ks.db(db).all_keys() == 0 && core_->search->indexes(db).empty()) return;
+  // Reported as a flush, it would fail the next import of the slot.
+  Signals muted;
+  Signals* const signals = ks.exchange_signals(&muted);
+  ks.flush(db, true);
+  ks.exchange_signals(signals);
+  const Slice argv[] = {kSweepCommand, "ASYNC"};
+  parts_.propagator.record(db, argv);
+}
+
 bool SlotSweeper::step(SlotDeletion& deletion) {
   Keyspace& ks = core_->keyspace;
+  if (const int db = ks.whole_database_in(deletion.slot()); db >= 0) flush_whole_database(db);
   const bool lazy = ks.lazyfree_server_del;
   const size_t chains = ks.changes_may_be_slow() ? 1 : kChainsPerStep;
   const bool more = deletion.step(ks, lazy, chains, [&](KeyWriter& key) {
-    signals_->propagate_delete(ks.db(key.db().id()), key.name(), lazy);
+    parts_.propagator.record_delete(key.db().id(), key.name(), lazy);
     key.attribute_to_server();
     key.changed_without_event();
   });

@@ -1,6 +1,8 @@
 // Deletes the keys of slots that have moved to another cluster node, in slices between turns. Each deletion
 // is propagated to replicas and the AOF. Clients get no events, because for them the keys still exist on the
 // new node. The slots are hidden meanwhile, so that no command lists or counts those keys here.
+//
+// A whole database is emptied at once by one logged FLUSHDB ASYNC, which also drops its search indexes.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +14,21 @@
 
 namespace kvasir {
 
+class Propagator;
+
+// FLUSHDB, spelled so that backups and importers can tell it from a client's.
+inline constexpr const char* kSweepCommand = "fLUSHDB";
+
 class SlotSweeper {
  public:
-  SlotSweeper(Core* core, Signals* signals) : core_(core), signals_(signals) {}
+  struct Parts {
+    Propagator& propagator;
+  };
 
+  SlotSweeper(Core* core, const Parts& parts) : core_(core), parts_(parts) {}
+
+  // Whether a sweep of the slot would delete anything.
+  [[nodiscard]] bool has_data(int slot) const;
   void sweep(int slot);
   // Synchronously deletes the remaining keys of slots that are ours again, before clients can see them.
   void finish(const std::function<bool(int slot)>& is_ours);
@@ -28,10 +41,11 @@ class SlotSweeper {
  private:
   // False: there are no keys left.
   bool step(SlotDeletion& deletion);
+  void flush_whole_database(int db);
   void set_moved(int slot, bool moved);
 
   Core* core_;
-  Signals* signals_;
+  const Parts parts_;
   std::deque<SlotDeletion> slots_;
 };
 

@@ -46,7 +46,7 @@ bool may_grow_database(const Command& command, uint64_t flags) {
 bool renews_lock(const Keyspace& ks, const Database& db, const Command& command,
                  std::span<const Slice> argv) {
   if (command.fullname != "set" || argv.size() == 3) return false;
-  const Entry* const e = db.find(ks.ref(argv[1]));
+  const Entry* const e = db.find(ks.ref(db, argv[1]));
   if (e == nullptr || e->expire_ms() == kNoExpiry || e->type() != Type::kString || e->is_cold()) return false;
   return e->string_size() == argv[2].size && PlainString(*e).bytes() == argv[2];
 }
@@ -56,7 +56,7 @@ size_t largest_value(Keyspace& ks, int db, const Command& command, std::span<con
   if (command.program != Program::kNone) return 0;
   if (command.db_args != DbArgs::kMove && command.db_args != DbArgs::kCopy)
     return std::ranges::max(argv, {}, &Slice::size).size;
-  const Entry* const source = ks.db(db).find(ks.ref(argv[1]));
+  const Entry* const source = ks.db(db).find(ks.ref(db, argv[1]));
   return source == nullptr || source == ks.hold().target ? 0 : value_charge(*source);
 }
 

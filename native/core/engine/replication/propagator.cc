@@ -179,7 +179,7 @@ void Propagator::append(int db, std::span<const Slice> argv, uint8_t targets, Sl
     return;
   }
   if (parts_.exports.any() && targets != kToReplicas && db >= 0) [[unlikely]]
-    parts_.exports.changed(db, slot_of_command(core_.table, argv), argv);
+    parts_.exports.changed(db, slot_of_command(core_, db, argv), argv);
   if (!stream.active()) return;
   if (targets == kToAof) [[unlikely]] {
     if (aof.active()) aof.insert(db, argv);

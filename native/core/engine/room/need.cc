@@ -64,8 +64,7 @@ double index_bytes_of(Core& core, const SlotMask& slots, const DatabaseFilter& d
     size_t sampled = 0, in_slots = 0;
     for (search::Id id = documents.next(0); id != search::kNoId; id = documents.next(id + step)) {
       sampled++;
-      if (slots[core.keyspace.clustered() ? static_cast<size_t>(key_slot(documents[id]->key())) : 0])
-        in_slots++;
+      if (slots[static_cast<size_t>(core.keyspace.slot_of(live->db, documents[id]->key()))]) in_slots++;
     }
     if (sampled == 0) continue;
     bytes += static_cast<double>(live->index().bytes().total()) * static_cast<double>(in_slots) /
@@ -158,9 +157,9 @@ size_t NeedEstimate::stored_bytes(Entry& e) {
   return bytes;
 }
 
-size_t NeedEstimate::new_table_bytes(DatabaseTotals& database, Slice key) const {
+size_t NeedEstimate::new_table_bytes(DatabaseTotals& database, int db, Slice key) const {
   if (!target_.is_clustered || database.is_occupied) return 0;
-  const auto slot = static_cast<size_t>(key_slot(key));
+  const auto slot = static_cast<size_t>(key_slot(target_.whole, db, key));
   if (database.slots[slot]) return 0;
   const size_t slots = database.slots.count();
   const size_t directory = SlotDirectory::bytes_for(slots + 1) - SlotDirectory::bytes_for(slots);
@@ -186,7 +185,7 @@ void NeedEstimate::add(int db, Entry& e, bool expires, size_t replaced) {
   double bytes = static_cast<double>(stored) - static_cast<double>(replaced);
   if (replaced == 0) {
     bytes += static_cast<double>(kTableBytesPerKey + (expires ? kDeadlineBytes : 0) +
-                                 new_table_bytes(database, e.key()));
+                                 new_table_bytes(database, db, e.key()));
     add_to_indexes(database, e, stored);
   }
   SavingsEstimate::Bytes saved;

@@ -10,6 +10,7 @@
 #include <string>
 #include <unordered_set>
 
+#include "base/hashing/whole_databases.h"
 #include "keyspace/compression/savings_estimate.h"
 #include "keyspace/slot_memory.h"
 #include "search/index/index.h"
@@ -47,6 +48,7 @@ class NeedEstimate {
  public:
   struct Target {
     bool is_clustered = false;
+    WholeDatabases whole;
     bool shares_names = true;
     bool has_tier = false;
     bool may_compress = false;  // only if check_compression() has passed
@@ -77,7 +79,7 @@ class NeedEstimate {
   };
 
   size_t stored_bytes(Entry& e);
-  size_t new_table_bytes(DatabaseTotals& database, Slice key) const;
+  size_t new_table_bytes(DatabaseTotals& database, int db, Slice key) const;
   void add_to_indexes(DatabaseTotals& database, const Entry& e, size_t bytes);
 
   const Target target_;

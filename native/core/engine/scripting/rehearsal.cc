@@ -22,10 +22,10 @@ Rehearsal::~Rehearsal() {
   if (walk_ == nullptr) return;
   walk_.reset();
   for (const auto& [db, key] : std::exchange(added_, {}))
-    KeyWriter(ks_, ks_.db(db), ks_.ref(key), Lookup::kRaw).del(false);
+    KeyWriter(ks_, ks_.db(db), ks_.ref(db, key), Lookup::kRaw).del(false);
   for (const Kept& kept : kept_) {
     const std::string name = kept.copy->key().str();
-    KeyWriter key(ks_, ks_.db(kept.db), ks_.ref(name), Lookup::kRaw);
+    KeyWriter key(ks_, ks_.db(kept.db), ks_.ref(kept.db, name), Lookup::kRaw);
     // Replacing a value by one of the same type would bypass its index.
     if (key.exists() && descriptor_of(key.entry()->type()).make_index != nullptr) key.remove(false);
     key.set(kept.copy);

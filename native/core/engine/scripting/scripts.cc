@@ -132,7 +132,9 @@ uint64_t Scripts::command_flags(const Command& command, std::span<const Slice> a
 std::string Scripts::state_error(const Execution& execution) const {
   const bool silent = (flags_ & kProgramSilent) != 0;
   const bool replaying = execution.is_replay();
-  if (!silent && (flags_ & kProgramNoCluster) != 0 && core_.keyspace.clustered()) {
+  const int db = execution.client.db;
+  if (!silent && (flags_ & kProgramNoCluster) != 0 && core_.keyspace.clustered() &&
+      !core_.keyspace.whole.contains(db)) {
     return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
   }
   if (core_.is_replica() && !core_.primary_alive && !core_.settings.replica_serve_stale_data && !replaying &&
@@ -197,7 +199,7 @@ std::optional<ProgramCall> Scripts::begin(const Call& call) {
   c.flags.asking = call.client.flags.asking;
   c.flags.no_touch = call.client.flags.no_touch;
   c.flags.import_source = call.client.flags.import_source;
-  slot_ = core_.keyspace.clustered() ? slot_of_command(core_.table, call.argv) : -1;
+  slot_ = core_.keyspace.clustered() ? slot_of_command(core_, c.db, call.argv) : -1;
   return ProgramCall{
       .number = by_name ? program->number : -1, .keys = static_cast<uint32_t>(keys), .text = text};
 }
@@ -213,7 +215,7 @@ void Scripts::end() {
 std::string Scripts::redirect_error(const Pending& p) {
   if (!core_.keyspace.clustered() || execution_->is_replay()) return {};
   if (!kvasir::redirect_error(core_, *this, runner_->client, p).empty()) return kNonLocal;
-  const int slot = slot_of_request(runner_->client, p);
+  const int slot = slot_of_request(core_, runner_->client, p);
   if (slot < 0) return {};
   if ((flags_ & (kProgramSilent | kProgramAllowCrossSlot)) == 0 && slot_ >= 0 && slot_ != slot)
     return kOtherSlot;
@@ -292,6 +294,7 @@ Slice Scripts::call(std::span<const Slice> argv) {
   p.request.argv = const_cast<Slice*>(argv.data());
   p.request.argc = static_cast<uint32_t>(argv.size());
   parts_.dispatcher.prepare(&p, nullptr);
+  parts_.dispatcher.locate(&p, runner_->client.db);
   const std::string error = refusal(p, argv);
   if (!error.empty()) {
     if (p.command != nullptr) p.command->rejected++;

@@ -80,7 +80,7 @@ void SlicedJob::deliver_reply() {
   // Tracks the keys again, because the tracking table may have dropped them while the command ran.
   const SavedRequest* const request = c.blocked_in();
   if (c.tracking != nullptr && request != nullptr && (c.last_command->flags & kCmdReadonly) != 0)
-    core_.tracking.remember(c, *c.last_command, request->args());
+    core_.tracking.remember(c, c.db, *c.last_command, request->args());
   c.output_added();
 }
 

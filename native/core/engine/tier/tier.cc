@@ -185,7 +185,8 @@ void Tier::run_slice(uint64_t clients_us) {
 void Tier::after_command(int db, const Command& command, std::span<const Slice> argv) {
   if (!is_forced() || !command.accepts(argv.size())) return;
   Keyspace& ks = core_.keyspace;
-  each_key(command, argv, [&](int i) { sweep_.move_key(ks.db(db), ks.ref(argv[static_cast<size_t>(i)])); });
+  each_key(command, argv,
+           [&](int i) { sweep_.move_key(ks.db(db), ks.ref(db, argv[static_cast<size_t>(i)])); });
 }
 
 void Tier::cron() {

@@ -98,6 +98,10 @@ void RequestRunner::run_queued(const ReplyArena& replies, const std::function<vo
   // Executing may queue more requests, such as those that followed an AUTH.
   while (reader_.has_requests()) {
     reader_.swap_queue(&running_);
+    // Only for the prefetches, which would otherwise look in the wrong slot.
+    if (parts_.core.keyspace.has_whole_slots()) [[unlikely]] {
+      for (QueuedRequest& item : running_) parts_.dispatcher.locate(&item.pending, item.db);
+    }
     if (cold_reads != nullptr) [[unlikely]]
       cold_reads->prepare(running_);
     run_batches(replies, deliver);

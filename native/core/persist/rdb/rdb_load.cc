@@ -440,7 +440,7 @@ bool RdbLoader::note_field(Slice name, const std::string& value) {
     uint64_t keys = 0, expires = 0;
     // NOLINTNEXTLINE(cert-err34-c): these are only size hints, and are capped below
     if (sscanf(text, "%i,%" SCNu64 ",%" SCNu64, &slot, &keys, &expires) < 3) return false;
-    if (ks_.clustered() && slot >= 0 && slot < Database::kSlots) {
+    if (ks_.clustered() && !ks_.whole.contains(db_->id()) && slot >= 0 && slot < Database::kSlots) {
       db_->reserve(KeyIndex::kAll, slot, source_->plausible_count(keys, kMinEntryBytes));
       db_->reserve(KeyIndex::kExpiring, slot, source_->plausible_count(expires, kMinEntryBytes));
     }
@@ -456,10 +456,11 @@ bool RdbLoader::note_field(Slice name, const std::string& value) {
 }
 
 void RdbLoader::make_room() {
-  // In cluster mode the "slot-info" fields give the sizes per slot.
-  if (!ks_.clustered()) {
-    db_->reserve(KeyIndex::kAll, 0, source_->plausible_count(room_keys_, kMinEntryBytes));
-    db_->reserve(KeyIndex::kExpiring, 0, source_->plausible_count(room_expires_, kMinEntryBytes));
+  // For a database with many slots, the "slot-info" fields give the sizes per slot.
+  if (!ks_.clustered() || ks_.whole.contains(db_->id())) {
+    const int slot = ks_.slot_of(db_->id(), {});
+    db_->reserve(KeyIndex::kAll, slot, source_->plausible_count(room_keys_, kMinEntryBytes));
+    db_->reserve(KeyIndex::kExpiring, slot, source_->plausible_count(room_expires_, kMinEntryBytes));
   }
   room_keys_ = room_expires_ = 0;
 }
@@ -486,7 +487,7 @@ RdbLoader::Step RdbLoader::read_entry(uint8_t type) {
   type_ = type;
   keys_read_++;
   if (!rdb_type_known(type, in.version) && !rdb_is_newer_type(type, in.version)) return refuse_value(type);
-  const KeyRef k = ks_.ref(key_);
+  const KeyRef k = ks_.ref(*db_, key_);
   db_->prefetch_bucket(k);
   in.now_ms = began_ms_;
   Entry* e = nullptr;

@@ -9,8 +9,11 @@
 
 namespace kvasir::search {
 
-// Whether the command concerns all shards. A replayed one concerns only this node.
-inline bool is_distributed(const Call& call) { return call.ks().clustered() && !call.is_replay(); }
+// Whether the command concerns all shards. A replayed one, or one in a whole database, concerns only this
+// node.
+inline bool is_distributed(const Call& call) {
+  return call.ks().clustered() && !call.is_replay() && !call.ks().whole.contains(call.client.db);
+}
 
 void run_query_command(Call& call, QueryCommandParser parse);
 template <QueryCommandParser F>

@@ -49,7 +49,7 @@ bool delete_documents(const Call& call, LiveIndex& index) {
   Id id = documents.next(0);
   while (id != kNoId) {
     const std::string key = documents[id]->key().str();
-    KeyWriter(ks, call.db(), ks.ref(key), Lookup::kRaw).del(lazy);
+    KeyWriter(ks, call.db(), ks.ref(call.client.db, key), Lookup::kRaw).del(lazy);
     if (call.propagating()) deleted.add({key});
     id = documents.next(size_t{id} + 1);
     if (mono_us() >= until_us) break;

@@ -101,7 +101,7 @@ KeysBySlot list_open_slots(const Coverage& coverage, const KeyView& view, Work& 
       work.spend(Work::kLookupSteps);
       if (overlay != nullptr && overlay->replaces(id)) continue;
       const Slice key = documents[id]->key();
-      if (const unsigned slot = key_slot(key); coverage.open.contains(slot)) put_string(key, &keys[slot]);
+      if (const unsigned slot = hash_slot(key); coverage.open.contains(slot)) put_string(key, &keys[slot]);
     }
   };
   add(view.index().documents(), view.overlay());
@@ -179,6 +179,8 @@ void reply_part(const Call& call, SlotClaim claim) {
 
 void require_cluster(const Call& call) {
   if (!call.ks().clustered() && !call.is_replay()) fail("ERR This instance has cluster support disabled");
+  if (call.ks().whole.contains(call.client.db) && !call.is_replay())
+    fail("ERR A whole database is on one shard");
 }
 
 // Replies with the commands that would define the indexes of the client's database.

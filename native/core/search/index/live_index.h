@@ -157,7 +157,7 @@ class LiveIndex : public Counted {
   [[nodiscard]] bool is_being_written(const Entry* e) const {
     return e != nullptr && e == keyspace_.hold().target;
   }
-  [[nodiscard]] const Entry* find(Slice key) const { return keyspace_.db(db).find(keyspace_.ref(key)); }
+  [[nodiscard]] const Entry* find(Slice key) const { return keyspace_.db(db).find(keyspace_.ref(db, key)); }
   [[nodiscard]] bool clock_went_back() const { return keyspace_.now_ms <= expired_until_ms_; }
   [[nodiscard]] bool is_scanning() const { return scan_ != nullptr && !scan_->done; }
   [[nodiscard]] bool has_pin_state() const { return pinned() || !pin_.overlays.empty(); }

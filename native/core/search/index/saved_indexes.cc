@@ -143,10 +143,11 @@ std::vector<RdbField> definition_fields(const Catalog& catalog) {
   return fields;
 }
 
-std::string definition_commands(const Catalog& catalog) {
+std::string definition_commands(const Catalog& catalog, int only) {
   std::string commands;
   AofCommands out(&commands);
   for_each_definition(catalog, [&](int db, const CommandWords& words) {
+    if (only >= 0 && db != only) return;
     aof_write_select(out, db);
     out.begin(words.size());
     for (const std::string& word : words) out.arg(Slice(word));

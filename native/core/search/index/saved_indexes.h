@@ -20,8 +20,8 @@
 namespace kvasir::search {
 
 std::vector<RdbField> definition_fields(const Catalog& catalog);
-// The same as commands in RESP. They leave any database selected.
-std::string definition_commands(const Catalog& catalog);
+// The same as commands in RESP, for one database or for -1 all. They leave any database selected.
+std::string definition_commands(const Catalog& catalog, int only = -1);
 // Reads the graphs of the present indexes later, piece by piece. Empty if there are none.
 RdbFieldSource graph_fields(const Catalog& catalog);
 

@@ -79,7 +79,7 @@ void KeySnapshot::before_change(const Database& db, const Entry& e) {
 
 bool KeySnapshot::delays_write(Slice key) {
   if (id_to_copy(key) == kNoId) return false;
-  const Entry* const e = db_.find(keyspace_.ref(key));
+  const Entry* const e = db_.find(keyspace_.ref(db_, key));
   if (e == nullptr || !is_large(*e)) return false;
   if (std::ranges::find(awaited_keys_, key.view()) == awaited_keys_.end()) awaited_keys_.push_back(key.str());
   return true;
@@ -88,7 +88,7 @@ bool KeySnapshot::delays_write(Slice key) {
 void KeySnapshot::supervise() {
   require_complete();
   while (!awaited_keys_.empty() && source_ == nullptr) {
-    const Entry* const e = db_.find(keyspace_.ref(awaited_keys_.front()));
+    const Entry* const e = db_.find(keyspace_.ref(db_, awaited_keys_.front()));
     awaited_keys_.erase(awaited_keys_.begin());
     if (e != nullptr) {
       const Reading reading(*this, *e);
@@ -113,7 +113,7 @@ const Document* KeySnapshot::document(Id id) const {
 const Entry& KeySnapshot::entry(Id id) const {
   const Document* const unchanged = document(id);
   const Entry* const e =
-      unchanged != nullptr ? db_.find(keyspace_.ref(unchanged->key())) : copies_.at(id).entry;
+      unchanged != nullptr ? db_.find(keyspace_.ref(db_, unchanged->key())) : copies_.at(id).entry;
   CHECK(e != nullptr && e->type() == live_.schema().key_type);
   return *e;
 }

@@ -1,7 +1,8 @@
 // The keys for which one shard answers a query of a cluster.
 //
 // An index has every key that its node stores, also those of slots that are being imported or deleted. So a
-// handover changes no index, and each query leaves out what is not in its scope.
+// handover changes no index, and each query leaves out what is not in its scope. A whole database has no
+// such queries.
 #pragma once
 
 #include <bitset>
@@ -37,7 +38,7 @@ class ScopeFilter {
   [[nodiscard]] bool contains(Id id) const {
     const Slice key = index_.document(id).key();
     work_.spend(Work::kLookupSteps + key.size / Work::kBytesPerStep);
-    return scope_.slots[key_slot(key)] && (excluded_.empty() || !excluded_[id]);
+    return scope_.slots[hash_slot(key)] && (excluded_.empty() || !excluded_[id]);
   }
 
  private:

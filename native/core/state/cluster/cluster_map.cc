@@ -18,7 +18,8 @@ int serving_node(const ClusterMap::State& state) {
 
 }  // namespace
 
-void ClusterMap::set(State state) {
+void ClusterMap::set(State state, std::vector<int> withheld) {
+  const std::vector<int> withheld_before = std::exchange(withheld_, std::move(withheld));
   const State before = std::exchange(state_, std::move(state));
   const int serving = serving_node(state_);
   if (serving == kNobody) {
@@ -35,6 +36,8 @@ void ClusterMap::set(State state) {
   }
   for (const auto& [slot, node] : before.migrating) update(static_cast<size_t>(slot));
   for (const auto& [slot, node] : before.importing) update(static_cast<size_t>(slot));
+  for (const int slot : withheld_before) update(static_cast<size_t>(slot));
+  for (const int slot : withheld_) served_.reset(static_cast<size_t>(slot));
   for (const auto& [slot, node] : state_.migrating) served_.reset(static_cast<size_t>(slot));
   for (const auto& [slot, node] : state_.importing) served_.reset(static_cast<size_t>(slot));
 }

@@ -34,9 +34,12 @@ class ClusterMap {
     int myself = kNobody;
     int primary = kNobody;
     bool up = false;  // this node's view of the cluster state
+    // Whole databases below this number are served whatever `up` says. 0 while this node's shard is down.
+    int served_databases = 0;
   };
 
-  void set(State state);
+  // served() is false for the `withheld` slots, whose requests need a closer look.
+  void set(State state, std::vector<int> withheld = {});
   [[nodiscard]] const State& state() const { return state_; }
   [[nodiscard]] bool up() const { return state_.up; }
   [[nodiscard]] bool primary() const { return state_.primary == state_.myself; }
@@ -48,6 +51,10 @@ class ClusterMap {
   // Whether every request for the slot is served here: we own it, it is not being migrated, and the cluster
   // is up.
   [[nodiscard]] bool served(int slot) const { return served_[static_cast<size_t>(slot)]; }
+  // The same for a whole database, which does not need the other shards.
+  [[nodiscard]] bool serves_whole_database(int db) const {
+    return db < state_.served_databases && primary() && owner(slot_of_whole_database(db)) == state_.myself;
+  }
   [[nodiscard]] bool migrating(int slot) const { return state_.migrating.contains(slot); }
   [[nodiscard]] bool importing(int slot) const { return state_.importing.contains(slot); }
   [[nodiscard]] int target(int slot) const { return state_.migrating.at(slot); }
@@ -57,6 +64,7 @@ class ClusterMap {
 
  private:
   State state_;
+  std::vector<int> withheld_;
   std::bitset<kSlotCount> served_;
 };
 

@@ -157,7 +157,7 @@ size_t ClientTracking::memory() const {
 
 // ------------------------------------------------------------------ reading
 
-void Tracking::remember(Client& tracker, const Command& command, std::span<const Slice> argv) {
+void Tracking::remember(Client& tracker, int db, const Command& command, std::span<const Slice> argv) {
   const ClientTracking& t = *tracker.tracking;
   if (t.options.bcast || (t.options.optin && !t.caching) || (t.options.optout && t.caching)) return;
   // The cursor of CLUSTERSCAN only routes the request.
@@ -170,8 +170,10 @@ void Tracking::remember(Client& tracker, const Command& command, std::span<const
       key->name = name.str();
       key->place = order_.size();
       order_.push_back(key.get());
-      slots_.push_back(clustered_ ? static_cast<uint16_t>(key_slot(name)) : 0);
+      slots_.push_back(static_cast<uint16_t>(ks_->slot_of(db, name)));
       it = table_.insert(std::move(key)).first;
+    } else if (ks_->has_whole_slots() && slots_[(*it)->place] != ks_->slot_of(db, name)) {
+      slots_[(*it)->place] = kSeveralSlots;
     }
     std::vector<uint64_t>& ids = (*it)->ids;
     if (std::ranges::binary_search(ids, tracker.id)) return;
@@ -267,7 +269,7 @@ void Tracking::slots_left(const std::bitset<kSlotCount>& slots) {
   if (slots.none()) return;
   std::vector<const Key*> keys;
   for (size_t i = 0; i < slots_.size(); i++) {
-    if (!slots[slots_[i]]) continue;
+    if (slots_[i] != kSeveralSlots && !slots[slots_[i]]) continue;
     if (keys.size() == kMaxSlotInvalidations) return flushed();
     keys.push_back(order_[i]);
   }

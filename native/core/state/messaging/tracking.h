@@ -72,7 +72,7 @@ class Tracking final : private KeyObserver {
         pushes_(pushes),
         clients_(clients),
         rng_(rng),
-        clustered_(ks->clustered()) {}
+        ks_(ks) {}
 
   size_t max_keys = 1000000;  // 0: no limit
 
@@ -97,8 +97,8 @@ class Tracking final : private KeyObserver {
   };
   static bool overlap(const Client& c, std::span<const Slice> prefixes, Overlap* found);
 
-  // Records that the client has read the keys of this request.
-  void remember(Client& tracker, const Command& command, std::span<const Slice> argv);
+  // Records that the client has read the keys of this request in database `db`.
+  void remember(Client& tracker, int db, const Command& command, std::span<const Slice> argv);
   // `writer` is the client whose command changed the key, or nullptr.
   void key_modified(Slice key, const Client* writer);
   // A database is being flushed: conservatively invalidates all keys.
@@ -170,12 +170,14 @@ class Tracking final : private KeyObserver {
   Pushes* pushes_;
   const std::map<uint64_t, Client*>* clients_;
   Rng* rng_;
-  bool clustered_;
+  const Keyspace* ks_;
   std::map<uint64_t, Client*> trackers_;
   std::unordered_set<uint64_t> former_trackers_;  // connected clients that tracked once and do not now
   Table table_;
-  std::vector<Key*> order_;      // the same keys, for choosing one at random
-  std::vector<uint16_t> slots_;  // the slot of each key in order_; 0 outside cluster mode
+  std::vector<Key*> order_;  // the same keys, for choosing one at random
+  // The slot of each key in order_; 0 outside cluster mode. A name has another slot in each whole database.
+  std::vector<uint16_t> slots_;
+  static constexpr uint16_t kSeveralSlots = kSlotCount;
   size_t items_ = 0;
   unsigned over_limit_ = 0;  // consecutive limit_keys() calls that ended over the limit
   PrefixTable prefixes_;

@@ -75,6 +75,7 @@ enum class Trait : uint32_t {
   kLoadsStrings = 1 << 19,
   kMovesElements = 1 << 20,
   kReadsDatabase = 1 << 21,
+  kUsesIndexes = 1 << 25,
 };
 
 // Whether a command runs a script (engine/scripting/scripts.h) and, if so, whether its first argument is

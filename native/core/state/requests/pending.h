@@ -15,13 +15,21 @@ struct Pending {
   Request request;
   Command* command = nullptr;  // nullptr: unknown
   uint64_t hash = 0;           // of the first key; 0: none
-  int slot = 0;                // of the first key, in cluster mode
-  uint64_t element_hash = 0;   // of argument Command::element; 0: not known
+  // Of the first key, in cluster mode. A pipelined SELECT may still change the database, so beside whole
+  // databases this is only a guess until Dispatcher::locate() has run.
+  int slot = 0;
+  uint64_t element_hash = 0;  // of argument Command::element; 0: not known
 
   [[nodiscard]] std::span<const Slice> args() const { return {request.argv, request.argc}; }
   // These two may run on any thread. `hint` is the command of the previous request, for Request::alike.
   [[gnu::always_inline]] inline void look_up(const CommandTable& table, const Command* hint);
   [[gnu::always_inline]] inline void hash_first_key(bool clustered);
+  // Precondition: hash != 0.
+  [[nodiscard]] const Slice& first_key() const {
+    return request.argv[command->first_key > 0 ? command->first_key : kFirstScriptKey];
+  }
+
+  static constexpr int kFirstScriptKey = 3;  // EVALSHA digest numkeys key ...
 };
 
 inline void Pending::look_up(const CommandTable& table, const Command* hint) {
@@ -37,14 +45,14 @@ inline void Pending::hash_first_key(bool clustered) {
   if (command == nullptr) return;
   int first = command->first_key;
   if (first <= 0) [[unlikely]] {
-    // A script's first key, if it has any: EVALSHA digest numkeys key ...
+    // A script's first key, if it has any.
     if (command->program == Program::kNone || request.argc <= 3 || request.argv[2] == Slice("0", 1)) return;
-    first = 3;
+    first = kFirstScriptKey;
   }
   if (static_cast<uint32_t>(first) >= request.argc) return;
   const Slice& key = request.argv[first];
   hash = hash_bytes(key);
-  if (clustered) slot = static_cast<int>(key_slot(key));
+  if (clustered) slot = static_cast<int>(hash_slot(key));
 }
 
 }  // namespace kvasir

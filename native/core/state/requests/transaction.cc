@@ -15,7 +15,7 @@ void Transaction::drop_queue() {
 }
 
 bool WatchedKeys::due(const Watching::Key& k) const {
-  const Entry* e = ks_->db(k.db).find(ks_->ref(k.name));
+  const Entry* e = ks_->db(k.db).find(ks_->ref(k.db, k.name));
   return e != nullptr && ks_->expired(*e);
 }
 
@@ -71,7 +71,7 @@ void WatchedKeys::on_changed(const Database& db, Slice key, uint64_t /*hash*/, b
   const auto it = index_.find({db.id(), key.str()});
   if (it == index_.end()) return;
   const std::vector<Client*> clients = it->second;
-  const bool exists = static_cast<bool>(db.find(ks_->ref(key)));
+  const bool exists = static_cast<bool>(db.find(ks_->ref(db, key)));
   for (Client* c : clients) {
     for (Watching::Key& k : c->watching->keys) {
       if (k.db != db.id() || !(Slice(k.name) == key)) continue;
@@ -92,7 +92,7 @@ void WatchedKeys::flushed(int db, int with) {
   for (const auto& item : index_) {
     const DbKey& id = item.first;
     if (db >= 0 && id.db != db) continue;
-    const KeyRef ref = ks_->ref(id.name);
+    const KeyRef ref = ks_->ref(id.db, id.name);
     const Entry* here = ks_->db(id.db).find(ref);
     const Entry* there = with >= 0 ? ks_->db(with).find(ref) : nullptr;
     if (!here && !there) continue;

@@ -80,10 +80,11 @@ void HotKeys::before_flush(int db) {
   forget([db](const TopKeys::Counter& counter) { return db < 0 || counter.db == db; });
 }
 
-void HotKeys::forget_slots(const std::function<bool(int)>& matches) {
+void HotKeys::forget_slots(WholeDatabases whole, const std::function<bool(int)>& matches) {
   // The slot of a truncated key name is unknown, so such a key stays until its window is replaced.
   forget([&](const TopKeys::Counter& counter) {
-    return counter.name.size() == counter.name_size && matches(static_cast<int>(key_slot(counter.name)));
+    return (counter.name.size() == counter.name_size || whole.contains(counter.db)) &&
+           matches(key_slot(whole, counter.db, counter.name));
   });
 }
 

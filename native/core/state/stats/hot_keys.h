@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/hashing/whole_databases.h"
 #include "base/math/rng.h"
 #include "keyspace/observer.h"
 #include "state/requests/call_observers.h"
@@ -39,7 +40,7 @@ class HotKeys final : private KeyObserver {
   // Completes the current window if it is long enough.
   void rotate_if_due(uint64_t now_us);
   // Forgets the keys in the hash slots that match.
-  void forget_slots(const std::function<bool(int)>& matches);
+  void forget_slots(WholeDatabases whole, const std::function<bool(int)>& matches);
 
   // Called after each command while detection is on.
   void observe(const Call& call) {

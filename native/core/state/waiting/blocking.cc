@@ -64,7 +64,7 @@ void BlockedClients::before_flush(int db) {
   for (int i = 0; i < ks_.databases(); i++) {
     if (db >= 0 && i != db) continue;
     for (const std::string& name : keys_in(i)) {
-      if (ks_.db(i).find(ks_.ref(name)) != nullptr) mark_ready(i, name);
+      if (ks_.db(i).find(ks_.ref(i, name)) != nullptr) mark_ready(i, name);
     }
   }
 }
@@ -73,7 +73,7 @@ void BlockedClients::after_swap(int a, int b) {
   for (const int i : {a, b}) {
     const Database& db = ks_.db(i);
     for (const std::string& name : keys_in(i)) {
-      const Entry* e = db.find(ks_.ref(name));
+      const Entry* e = db.find(ks_.ref(i, name));
       e != nullptr ? on_ready(db, name, e->type()) : on_gone(db, name);
     }
   }

@@ -3,9 +3,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SLOTS } from '../../../base/slots.js';
+import { NO_WHOLE_DATABASE } from '../../../base/whole-databases.js';
 import { ToolError } from '../../../client/errors.js';
+import { keySlot } from '../../../client/key-slot.js';
 import { validSlot } from '../../../cluster/view/slot-set.js';
-import { openAddon } from '../../../native/addon.js';
 import type { DataRecord } from '../../../native/import.js';
 import type { KeyName } from '../../../transfer/server/shard.js';
 import { RdbFile } from '../../../transfer/sources/rdb-file.js';
@@ -20,6 +21,7 @@ interface SavedNode {
   readonly slots: readonly (readonly [first: number, last: number])[];
   readonly current_epoch: number;
   readonly cluster_errors?: number;
+  readonly first_whole_database?: number;
   readonly importing?: Readonly<Record<string, string>>;
 }
 
@@ -49,6 +51,8 @@ export class Backup {
   /** The keys that are restored from an importing node's file, because the slot owner's file lacks them. */
   readonly #imported = new Map<string, Snapshot>();
 
+  #firstWhole = NO_WHOLE_DATABASE;
+
   private constructor() {}
 
   /** The files stay open while `work` runs, so a new backup in the directory does not change them. @throws ToolError */
@@ -64,6 +68,10 @@ export class Backup {
 
   async #open(directory: string): Promise<void> {
     const nodes = readNodes(join(directory, 'nodes.json'));
+    this.#firstWhole = Math.max(
+      NO_WHOLE_DATABASE,
+      ...nodes.flatMap((node) => node.first_whole_database ?? []),
+    );
     // The directory may also hold the files of earlier backups, so only nodes.json says which ones belong to this one.
     for (const node of nodes
       .filter(({ replicate }) => !replicate)
@@ -98,20 +106,19 @@ export class Backup {
     const foreign = new Map<string, ForeignKey>();
     for (const snapshot of this.#snapshots) {
       for await (const { db, key } of keysIn(snapshot)) {
-        if (this.#ownerOf(key) === snapshot) continue;
-        if (!foreign.has(idOf({ db, key })) || isImporting(snapshot, key))
+        if (this.#ownerOf({ db, key }) === snapshot) continue;
+        if (!foreign.has(idOf({ db, key })) || this.#isImporting(snapshot, { db, key }))
           foreign.set(idOf({ db, key }), { db, key, snapshot });
       }
       onFile();
     }
-    for (const owner of new Set([...foreign.values()].map(({ key }) => this.#ownerOf(key)))) {
+    for (const owner of new Set([...foreign.values()].map((name) => this.#ownerOf(name)))) {
       if (owner === undefined) continue;
-      for await (const name of keysIn(owner))
-        if (this.#ownerOf(name.key) === owner) foreign.delete(idOf(name));
+      for await (const name of keysIn(owner)) if (this.#ownerOf(name) === owner) foreign.delete(idOf(name));
     }
     const strays: KeyName[] = [];
     for (const [id, copy] of foreign) {
-      if (isImporting(copy.snapshot, copy.key)) this.#imported.set(id, copy.snapshot);
+      if (this.#isImporting(copy.snapshot, copy)) this.#imported.set(id, copy.snapshot);
       else strays.push(copy);
     }
     return strays;
@@ -121,20 +128,21 @@ export class Backup {
   contents(): RdbFile {
     const counts = (record: DataRecord, snapshot: Snapshot): boolean =>
       record.kind === 'key'
-        ? this.#ownerOf(record.key) === snapshot || this.#imported.get(idOf(record)) === snapshot
+        ? this.#ownerOf(record) === snapshot || this.#imported.get(idOf(record)) === snapshot
         : record.kind !== 'slot-import';
     return RdbFile.join(
       this.#snapshots.map((snapshot) => snapshot.file.filter((record) => counts(record, snapshot))),
     );
   }
 
-  #ownerOf(key: string): Snapshot | undefined {
-    return this.#owners[openAddon().keySlot(key)];
+  #ownerOf({ db, key }: KeyName): Snapshot | undefined {
+    return this.#owners[keySlot(this.#firstWhole, db, key)];
+  }
+
+  #isImporting({ node }: Snapshot, { db, key }: KeyName): boolean {
+    return node.importing?.[keySlot(this.#firstWhole, db, key)] !== undefined;
   }
 }
-
-const isImporting = ({ node }: Snapshot, key: string): boolean =>
-  node.importing?.[openAddon().keySlot(key)] !== undefined;
 
 async function* keysIn({ file }: Snapshot): AsyncGenerator<KeyName> {
   for await (const records of file.records(false)) yield* records.filter(({ kind }) => kind === 'key');

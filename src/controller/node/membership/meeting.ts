@@ -1,5 +1,7 @@
 /** CLUSTER MEET. Of two clusters that meet, one without keys ends its log, and the other absorbs its last state. */
+import { hasWholeDatabases } from '../../../base/whole-databases.js';
 import { hasAbsorbed, type Rank, yieldsTo } from '../../metadata/cluster-rules.js';
+import { layoutOfCluster, refuseLayouts } from '../../metadata/database-rules.js';
 import type { BusAddress, Contact, Image } from '../../metadata/state.js';
 import { refuseMerge, summarizeUsers } from '../../metadata/user-rules.js';
 import type { Envelope } from '../messages.js';
@@ -60,8 +62,10 @@ export class Meeting {
   }
 
   get #rank(): Rank {
-    const { cluster, createdAt, used } = this.store.state.header;
-    return { cluster, createdAt, used, users: summarizeUsers(this.store.state) };
+    const { state } = this.store;
+    const { cluster, createdAt, used } = state.header;
+    const databases = layoutOfCluster(state.nodes.values());
+    return { cluster, createdAt, used, users: summarizeUsers(state), databases };
   }
 
   get #deadline(): number {
@@ -98,10 +102,17 @@ export class Meeting {
     // A node alone knows whether it has keys, but its state may not say so yet.
     if (store.state.nodes.size === 1 && store.state.header.used !== world.data.hasKeys()) return;
     const ours = this.#rank;
-    if (envelope.message.type === 'meet') this.peers.reply(connection, { type: 'met', rank: ours });
-    const refusal = yieldsTo(ours, theirs)
-      ? refuseMerge(ours.users, theirs.users)
-      : refuseMerge(theirs.users, ours.users);
+    const disagreement = refuseLayouts(ours.databases, theirs.databases, 'it');
+    // An earlier release cannot see the disagreement, and would end its log for a merge that never comes.
+    const mayAnswer =
+      disagreement === null || theirs.databases !== undefined || theirs.cluster === ours.cluster;
+    if (envelope.message.type === 'meet' && mayAnswer)
+      this.peers.reply(connection, { type: 'met', rank: ours });
+    const refusal =
+      disagreement ??
+      (yieldsTo(ours, theirs)
+        ? refuseMerge(ours.users, theirs.users)
+        : refuseMerge(theirs.users, ours.users));
     if (theirs.cluster === ours.cluster) {
       if (store.state.nodes.has(envelope.from)) done();
     } else if (ours.used && theirs.used) {
@@ -129,8 +140,15 @@ export class Meeting {
     this.invitedByGossip(address, invitation.port);
   }
 
-  /** A node alone and without keys can join gossip. */
+  /** A node alone and without keys can join gossip, unless it has whole databases. */
   invitedByGossip(address: BusAddress, port: number): void {
+    if (hasWholeDatabases(this.world.settings.description.databases)) {
+      this.world.log(
+        'warning',
+        `Refusing to meet ${nameOf(address)}: it does not follow the controller, which first-whole-database needs.`,
+      );
+      return;
+    }
     if (this.store.state.nodes.size === 1 && !this.isMerging && !this.world.data.hasKeys()) {
       this.end({ kind: 'meet-gossip', address, port });
       return;

@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isLoopback } from '../../../base/announced.js';
 import { asPartial } from '../../../shard/copy.js';
+import { refuseDatabases } from '../../metadata/database-rules.js';
 import { Draft } from '../../metadata/draft.js';
 import { lastRecordOf, prospectOf } from '../../metadata/return-rules.js';
 import type { Description } from '../../metadata/state.js';
@@ -99,6 +100,8 @@ export class Registration {
       if (isDeepStrictEqual(description, myself.description)) this.#described!.equals = myself.description;
       else session.ask({ type: 'describe', description });
     } else if (session.isConnected && (!isUnconfirmed || isTakingOver)) {
+      // A leader of an earlier release would not check this.
+      if (refuseDatabases(store.state.nodes.values(), store.id, description.databases) !== null) return;
       if (!local.processes.includes(myself.process)) store.copy.apply({ type: 'superseded' });
       session.ask({ type: 'start', description, replaces: myself.incarnation, takesOver: isUnconfirmed });
     }
