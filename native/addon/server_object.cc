@@ -189,6 +189,7 @@ void ServerObject::command_threw(Call& call, const Napi::Error& error) {
     // writes must reach no client, replica or file.
     reactor_->drop_connections();
     engine_->aof.discard();
+    engine_->journal.discard();
     return;
   }
   const std::string& text = error.Message();
@@ -350,7 +351,6 @@ Napi::Value ServerObject::stop(const Napi::CallbackInfo& info) {
     kept_.dry_run.reset();
     engine_.reset();
     kept_.cluster_lock.release();
-    kept_.companion_lock.release();
     kept_.emergency_log.set_file("");
     account_.reset();
   }

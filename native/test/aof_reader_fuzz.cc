@@ -40,7 +40,7 @@ Outcome read(const std::string& file, size_t n) {
   Outcome out;
   size_t sent = 0;
   bool open = true;
-  AofReader reader(fds[0], 0);
+  AofReader reader(fds[0], 0, {.verifies = false});
   const auto feed = [&] {
     const size_t len = std::min(n, file.size() - sent);
     if (len > 0) {
@@ -58,6 +58,7 @@ Outcome read(const std::string& file, size_t n) {
         out.commands.push_back(texts(argv));
         break;
       case AofReader::Next::kBadFormat:
+      case AofReader::Next::kDamaged:
         require(argv.empty(), "arguments of no command");
         out.bad = true;
         going = false;

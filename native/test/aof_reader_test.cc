@@ -40,6 +40,7 @@ Outcome read(const std::string& file, size_t n) {
         out.offset = reader.offset();
         break;
       case AofReader::Next::kBadFormat:
+      case AofReader::Next::kDamaged:
         out.end = "bad";
         break;
       case AofReader::Next::kMore:

@@ -41,7 +41,7 @@ TEST(crc_check_values) {
 
 TEST(crc_against_bitwise) {
   std::mt19937_64 rng(7);
-  for (size_t n = 0; n < 200; n++) {
+  for (size_t n = 0; n < 600; n++) {
     std::string s(n, 0);
     for (char& c : s) c = static_cast<char>(rng());
     CHECK_EQ(crc16(s), crc16_bitwise(s));

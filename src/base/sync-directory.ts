@@ -1,4 +1,4 @@
-/** Syncs a directory. Call it after a rename, or a power loss may undo the rename. */
+/** Syncs a directory or a file by its path. Sync the directory after a rename, or a power loss may undo the rename. */
 
 import { closeSync, openSync } from 'node:fs';
 import { errorCode } from './errno.js';
@@ -6,6 +6,20 @@ import { type FileSteps, runNow } from './file-steps.js';
 
 export function syncDirectory(path: Buffer): void {
   runNow(directorySyncSteps(path));
+}
+
+/** Syncs the contents of a file that is not open. */
+export function syncFile(path: Buffer): void {
+  runNow(fileSyncSteps(path));
+}
+
+export function* fileSyncSteps(path: Buffer): FileSteps<void> {
+  const fd = openSync(path, 'r');
+  try {
+    yield { fd, dataOnly: true };
+  } finally {
+    closeSync(fd);
+  }
 }
 
 export function* directorySyncSteps(path: Buffer): FileSteps<void> {

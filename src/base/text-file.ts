@@ -67,7 +67,8 @@ export interface ReplaceOptions {
    * always synced, or a power loss could leave an empty file.
    */
   readonly sync?: boolean;
-  readonly beforeRename?: () => void;
+  /** No later file gets the name `temporary`, so the rename may run in the background too. */
+  readonly isNameUnique?: boolean;
 }
 
 /**
@@ -114,7 +115,7 @@ export function* replaceSteps(
     isPrivate = false,
     access = WITHOUT_ACL,
     sync = true,
-    beforeRename,
+    isNameUnique = false,
   }: ReplaceOptions,
 ): FileSteps<ReplaceFailure | null> {
   let step: ReplaceStep = 'open';
@@ -130,8 +131,8 @@ export function* replaceSteps(
       yield { fd };
       // Before the close: a server that starts in this directory removes the temporary files that are not open.
       step = 'rename';
-      beforeRename?.();
-      renameSync(toPath(temporary), toPath(path));
+      if (isNameUnique) yield { from: toPath(temporary), to: toPath(path) };
+      else renameSync(toPath(temporary), toPath(path));
       step = 'syncDirectory';
     } finally {
       closeSync(fd);

@@ -1,6 +1,7 @@
 /** The I/O of `kvasir check-aof`. The logic is in src/persistence/check-aof.ts. */
 import { readSync } from 'node:fs';
 import { KVASIR_VERSION, VALKEY_VERSION } from '../base/version.js';
+import { openAddon } from '../native/addon.js';
 import { checkAof } from '../persistence/check-aof.js';
 import { reportRdb } from '../persistence/check-rdb.js';
 import { checkRdbIo } from './check-rdb.js';
@@ -9,7 +10,12 @@ export function runCheckAof(program: string, args: readonly string[]): number {
   return checkAof(
     program,
     args,
-    { out: checkRdbIo.out, ask: readAnswer, checkRdb: (path) => reportRdb(path, checkRdbIo) },
+    {
+      out: checkRdbIo.out,
+      ask: readAnswer,
+      checkRdb: (path) => reportRdb(path, checkRdbIo),
+      findDamage: (path, begin) => openAddon().findAofDamage(path, begin),
+    },
     `kvasir-check-aof ${KVASIR_VERSION} (Valkey ${VALKEY_VERSION})`,
   );
 }

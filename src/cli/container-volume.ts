@@ -6,8 +6,9 @@ import { shellWord } from '../base/printable.js';
 import type { Config } from '../config/config.js';
 import { joinPath } from '../config/directory.js';
 import { ConfigError } from '../config/file.js';
-import { aofSettingOf, keepsAof } from '../persistence/choice/aof-setting.js';
+import { aofUseOf } from '../persistence/choice/aof-setting.js';
 import { namesIn } from '../persistence/file-contents.js';
+import { segmentPaths } from '../persistence/journal/segment-files.js';
 
 const READ = constants.R_OK;
 const WRITE = READ | constants.W_OK;
@@ -17,12 +18,13 @@ const CREATE_FILES = WRITE | constants.X_OK;
 export function requireUsableVolume(config: Config): void {
   const volume = config.directory.path;
   const need = (name: string, mode: number) => requireRight(volume, joinPath(volume, name), mode);
-  const hasAof = keepsAof(aofSettingOf(config, 'container'));
+  const { writes: hasAof, expectsAof } = aofUseOf(config, 'container');
   if (hasAof || writesFiles(config)) need(volume, CREATE_FILES);
   if (config.bool('cluster-enabled')) need(config.str('cluster-config-file'), WRITE);
   if (config.str('failover-group') !== '') need('group.conf', WRITE);
   let aofFiles: string[] = [];
-  if (hasAof) {
+  // A server with a journal loads and retires the AOF that it finds.
+  if (expectsAof) {
     const [directory, aof] = [config.str('appenddirname'), config.str('appendfilename')];
     need(aof, READ);
     need(directory, CREATE_FILES);
@@ -32,6 +34,7 @@ export function requireUsableVolume(config: Config): void {
     for (const name of aofFiles) need(joinPath(directory, name), name.endsWith('.incr.aof') ? WRITE : READ);
   }
   if (aofFiles.length === 0) need(config.str('dbfilename'), READ);
+  for (const path of segmentPaths(joinPath(volume, config.str('dbfilename')))) need(path, READ);
   const tier = config.str('tier-dir');
   if (tier !== '') requireRight(tier, tier, constants.W_OK | constants.X_OK);
 }

@@ -22,6 +22,7 @@ import { flushData } from '../node/server-core.js';
 import { type Hosted, type NodeDependencies, serverHost } from '../node/server-host.js';
 import { busPortOf, HIGHEST_PORT } from '../node/settings.js';
 import type { ShardNode } from '../node/shard-node.js';
+import type { Journal } from '../persistence/journal/journal.js';
 import type { ShardHost } from '../shard/host.js';
 import { clusterBusOwner } from './bus-owner.js';
 import { ControlPlane, type PlaneHost, type TopologyWorld } from './control-plane.js';
@@ -59,6 +60,7 @@ export class ClusterFatal extends ServerError {
 }
 
 export interface ClusterDependencies extends NodeDependencies {
+  journal: Journal;
   /** The port that clients of this server connect to; 0: none. */
   port: () => number;
   /** Stops the server because nodes.conf cannot be written, before other nodes rely on the unsaved state. */
@@ -154,6 +156,7 @@ export class Cluster implements ShardNode {
         log,
         native,
         aof: deps.aof,
+        journal: deps.journal,
         rdb: deps.rdb,
         topology: () => this.topology,
         restoring: () => this.restoring,
@@ -231,7 +234,6 @@ export class Cluster implements ShardNode {
     const { config, log, native } = this.#deps;
     return new NodesFile(config.directory.path, config.str('cluster-config-file'), {
       lock: (path) => native.cluster.lockFile(path),
-      lockCompanion: (path) => native.cluster.lockCompanion(path),
       warn: (text) => log.warning(text),
     });
   }
@@ -418,7 +420,6 @@ export class Cluster implements ShardNode {
     this.ticker.stop();
     this.#keys.close();
     this.#file?.cancelSave();
-    this.#file?.freeReplaced();
     this.#sockets.end();
   }
 
@@ -430,13 +431,7 @@ export class Cluster implements ShardNode {
     const result = run(this.topology);
     this.host.decide();
     // A reshard sends each slot's SETSLOT to every node, and most of them have nothing to say or save.
-    if (
-      this.#plane.isSettled &&
-      this.migrations.isIdle &&
-      this.#sockets.isFlushed &&
-      !this.#file?.hasReplaced
-    )
-      this.ticker.wakeIfBusy();
+    if (this.#plane.isSettled && this.migrations.isIdle && this.#sockets.isFlushed) this.ticker.wakeIfBusy();
     else this.#settleSoon();
     return result;
   }
@@ -627,7 +622,6 @@ export class Cluster implements ShardNode {
       },
       flush: () => {
         this.#sockets.flush();
-        this.#file?.freeReplaced();
         this.ticker.wakeIfBusy();
       },
       pauseWrites: (paused) => (paused ? world.pauseWrites(Number.POSITIVE_INFINITY) : world.resumeWrites()),

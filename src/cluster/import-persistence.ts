@@ -2,6 +2,7 @@
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
+import type { Journal } from '../persistence/journal/journal.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { DiskState, ImportPhase } from './migration/world.js';
 
@@ -9,6 +10,7 @@ export interface PersistenceDependencies {
   config: Config;
   native: NativeServer;
   aof: AppendOnlyFile;
+  journal: Journal;
   rdb: Rdb;
 }
 
@@ -20,6 +22,7 @@ export function persistImport(
 ): () => DiskState {
   const { config, native } = deps;
   if (config.bool('appendonly')) return () => syncAof(deps);
+  if (deps.journal.sync()) return () => 'done';
   // Save points do not guarantee that the latest writes are on disk, so the RDB is saved only in the
   // 'snapshot' phase. Saving again in the 'paused' phase would prolong the source's write pause.
   const saves = phase === 'snapshot' && config.value('save').length > 0;

@@ -1,4 +1,4 @@
-/** A node's files. group.conf is the lock, and has what must outlast a damaged controller's file, which lies beside it. */
+/** A node's files. group.conf has what must outlast a damaged controller's file, which lies beside it. */
 import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import { groupFileName } from '../config/group.js';
@@ -84,9 +84,7 @@ export class GroupFiles {
       identity === null
         ? ''
         : `node ${identity.node} log ${identity.cluster}${rest}\ngroup ${this.config.str('failover-group')}\n`;
-    const failure = this.#file?.save(text, true) ?? null;
-    this.#file?.freeReplaced();
-    return failure === null;
+    return (this.#file?.save(text, true) ?? null) === null;
   }
 
   /** Returns false if the files stay where they are. @throws NodesFileError */

@@ -13,6 +13,7 @@ import type { ShardNode } from '../node/shard-node.js';
 import type { SharedUsers } from '../node/shared-users.js';
 import type { ObservedServer } from '../observability/source.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
+import type { Journal } from '../persistence/journal/journal.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
 import type { Programs } from '../scripting/programs.js';
@@ -45,6 +46,7 @@ export interface ServerContext extends CommandTableContext, ObservedServer {
   readonly users: SharedUsers;
   readonly aof: AppendOnlyFile;
   readonly backup: NonNullable<ObservedServer['backup']> & { request(): number | null };
+  readonly journal: Journal;
   readonly rdb: Rdb;
   readonly replication: Replication;
   readonly programs: Programs;

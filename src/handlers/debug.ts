@@ -468,7 +468,7 @@ function populate({ server, client }: CommandCall, args: string[]): Reply {
     if (n === undefined || n < 0) return NOT_POSITIVE;
   }
   server.native.debug.populate(client.db, count!, args[3] ?? 'key', size!);
-  server.aof.changedWithoutLog();
+  server.journal.pause('unlogged-change');
   return OK;
 }
 

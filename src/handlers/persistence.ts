@@ -22,9 +22,7 @@ export function bgSave({ server }: CommandCall, args: string[]): Reply {
   if (args.length > 2 || (option !== undefined && option !== 'schedule' && option !== 'cancel')) {
     return new ErrorReply('ERR syntax error');
   }
-  // The rewrite of an AOF that nobody has asked for is no reason to refuse.
-  const maySchedule = option === 'schedule' || server.aof.isByDefault;
-  return replied(option === 'cancel' ? server.rdb.cancel() : server.rdb.request(maySchedule));
+  return replied(option === 'cancel' ? server.rdb.cancel() : server.rdb.request(option === 'schedule'));
 }
 
 /** BGREWRITEAOF */
@@ -44,10 +42,17 @@ function replied({ text, error }: ReplyEffect): Reply {
 const reloadsInSlices = ({ server, client }: CommandCall): boolean =>
   client.mayBlock && !server.replication.following;
 
+/** The data may be partial, so the journal must not save them by itself. */
+function reloadFailed({ server }: CommandCall, reply: Reply): Reply {
+  server.journal.pause('failed-reload');
+  return reply;
+}
+
 /** DEBUG LOADAOF */
 export function debugLoadAof(call: CommandCall): Reply | Promise<Reply> {
   const { server } = call;
-  const finish = (ok: boolean): Reply => (ok ? OK : AOF_NOT_LOADED);
+  server.journal.pause('unlogged-change');
+  const finish = (ok: boolean): Reply => (ok ? OK : reloadFailed(call, AOF_NOT_LOADED));
   return reloadsInSlices(call) ? server.aof.reload().then(finish) : finish(server.aof.reloadNow());
 }
 
@@ -62,9 +67,9 @@ export function debugReload(call: CommandCall, args: string[]): Reply | Promise<
     return new ErrorReply('ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.');
   }
   if (saveFirst && !server.rdb.save()) return FAILED;
+  server.journal.pause('unlogged-change');
   const finish = (result: string): Reply => {
-    if (!saveFirst) server.aof.changedWithoutLog();
-    if (result !== 'ok') return NOT_LOADED;
+    if (result !== 'ok') return reloadFailed(call, NOT_LOADED);
     server.log.notice('DB reloaded by DEBUG RELOAD');
     return OK;
   };

@@ -19,6 +19,7 @@ import type { NativeEvent } from './events.js';
 import type { FilesBinding } from './files.js';
 import type { ImportBinding } from './import.js';
 import type { InfoBinding } from './info.js';
+import type { JournalBinding } from './journal.js';
 import type { LatencyBinding } from './latency.js';
 import type { LinksBinding } from './links.js';
 import { loadAddon } from './load.js';
@@ -98,6 +99,7 @@ export interface ServerBindings {
   readonly tier: TierBinding;
   readonly compression: CompressionBinding;
   readonly info: InfoBinding;
+  readonly journal: JournalBinding;
   readonly latency: LatencyBinding;
   readonly links: LinksBinding;
   readonly memory: MemoryBinding;

@@ -21,7 +21,8 @@ export interface AofWriterState {
 }
 
 /** @cpp AofLoader::Status */
-export type AofLoadStatus = 'more' | 'done' | 'torn' | 'bad-format' | 'read-error' | 'bad-command';
+export type AofLoadStatus =
+  'more' | 'done' | 'torn' | 'bad-format' | 'damaged' | 'read-error' | 'bad-command';
 
 export interface AofLoadStep {
   status: AofLoadStatus;
@@ -34,10 +35,22 @@ export interface AofLoadStep {
   error: string;
   /** A command of this step has returned an error. */
   commandFailed: boolean;
+  /** The commands in the file so far, without SELECT, MULTI and EXEC. */
+  writes: number;
+  /** `used_memory` if the process has reached the margin below its memory limit, and otherwise 0. */
+  memoryAtLimit: number;
   /** The SELECTs in the file so far. */
   selects: number;
   /** How many of them precede the last JSON write that has no mark and was given Redis's dialect; -1: none was. */
   selectsBeforeGuess: number;
+}
+
+/** The part of a file that is replayed, by its file offsets. */
+export interface AofPart {
+  begin: Uint64;
+  end?: Uint64;
+  /** The file is an excerpt of an AOF, so its checksums do not apply. */
+  isExcerpt?: boolean;
 }
 
 /** @cpp AofLock::Result */
@@ -77,8 +90,8 @@ export interface AofBinding {
   discard(): void;
   /** Deletes all keys without propagating. */
   clearKeyspace(): void;
-  /** Whether a snapshot is being written, for no-appendfsync-on-rewrite. */
-  setSaving: Setter<boolean, 'engine.aof.saving'>;
+  /** Whether a snapshot is being written, for no-appendfsync-on-rewrite and for the journal. */
+  setSaving(isSaving: boolean): void;
   setFlushSleepUs: Setter<number, 'engine.aof.flush_sleep_us'>;
   /** While loading, clients get -LOADING and nothing expires. */
   setLoading(loading: boolean, totalBytes: Uint64): void;
@@ -89,8 +102,8 @@ export interface AofBinding {
   assumeDialect(dialect: ModuleDialect): void;
   /** Covers the exact text and expiry time of every JSON document. DEBUG DIGEST is the same for many that differ. */
   digestDocuments(): string;
-  /** Takes over a descriptor that is positioned at `offset`. */
-  beginLoad(fd: Int, offset: Uint64): void;
+  /** Takes over the descriptor. */
+  beginLoad(fd: Int, part: AofPart): void;
   continueLoad(budgetUs: Uint64): AofLoadStep;
   /**
    * The replication offset in the last annotation that the load at start-up applied, or -1. The data can also

@@ -60,6 +60,4 @@ export interface ClusterBinding {
   isQueryAbandoned(clientId: ClientId, ageMs: number): boolean;
   /** Locks a file until the server stops. Returns '', 'busy' or the text of errno. */
   lockFile(path: string): string;
-  /** The same for a second file. */
-  lockCompanion(path: string): string;
 }

@@ -25,6 +25,8 @@ export type NativeEvent =
       object: string;
       clientInfo: string;
     }
+  // The journal's writer has failed, or its segment has reached the length of `journal.setReportAt`.
+  | { type: 'journal' }
   // Fatal: the AOF cannot be written, or a propagated command cannot be applied.
   | { type: 'aof-failed' }
   | { type: 'panic' }

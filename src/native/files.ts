@@ -1,6 +1,6 @@
 /** File operations that need no server. */
 import type { HeaderField } from './rdb.js';
-import type { Int } from './types.js';
+import type { Int, Uint64 } from './types.js';
 
 /** Statistics of the values of one type in one database; sizes in bytes. */
 export interface RdbProfile {
@@ -39,6 +39,20 @@ export interface RdbFindings {
   readonly profiles: readonly (readonly RdbProfile[])[];
 }
 
+/** @cpp SegmentScan::End */
+export type SegmentEnd = 'more' | 'whole' | 'torn' | 'damaged';
+
+/** See native/core/persist/journal/batch_format.h. */
+export interface SegmentFindings {
+  readonly status: SegmentEnd;
+  /** The file offset after the last valid batch. */
+  readonly end: number;
+  /** The replication position of that batch. The offset is -1 if it has none, and the ID may be empty. */
+  readonly replicationId: string;
+  readonly replicationOffset: number;
+  readonly streamDb: number;
+}
+
 export interface FilesBinding {
   /** See descriptors.ts. Returns a descriptor, or a negated errno. */
   openDescriptor(path: string, flags: Int): Int;
@@ -57,6 +71,10 @@ export interface FilesBinding {
   isLocked(directory: string, name: string): boolean;
   /** Empty unless the file begins as an RDB file does. */
   readRdbHeader(path: string): readonly HeaderField[];
+  /** Checks about `budget` bytes of a journal segment's batches, from `begin` on. Returns a negated errno after a failure. */
+  scanSegment(path: string, id: string, begin: Uint64, budget: Uint64): SegmentFindings | Int;
+  /** The file offset of the first `#OFFSET` line of an AOF whose checksum does not match, from `begin` on; -1: there is none. */
+  findAofDamage(path: string, begin: Uint64): number;
   /** Reads an RDB file to its end; undefined if it cannot be opened. `profiled` adds statistics of the values. */
   checkRdb(path: string, profiled: boolean): RdbFindings | undefined;
 }

@@ -72,7 +72,7 @@ export class DataFiles {
    * The highest offset that we may report while #unconfirmed: our data match the shard's history only up to
    * here.
    */
-  #offsetLimit: number;
+  #limit = Infinity;
   /** While the RDB file predates a diskless sync, the highest offset that it can have. */
   #offsetBeforeSync = 0;
   /** While the RDB file predates a diskless sync with another replication ID, the ID before that sync. */
@@ -104,6 +104,16 @@ export class DataFiles {
     deps.config.onChange((names) => {
       this.#rdbRenamed ||= names.includes('dir') || names.includes('dbfilename');
     });
+  }
+
+  get #offsetLimit(): number {
+    return this.#limit;
+  }
+
+  /** The journal's batches have the position of filePosition(). */
+  set #offsetLimit(limit: number) {
+    if (limit !== this.#limit) this.#deps.native.journal.setOffsetLimit(limit === Infinity ? -1 : limit);
+    this.#limit = limit;
   }
 
   /**

@@ -1,13 +1,13 @@
 /**
- * The nodes.conf file. It is replaced atomically, so that a reader or the next start sees either the old or the new text, and
- * it is locked while the server runs. The lock belongs to the file and not to its name, so each replacement is locked before
- * the rename.
+ * The nodes.conf file. It is replaced atomically, so that a reader or the next start sees either the old or the new text.
+ * The server locks NAME.lock while it runs, as Valkey does since 9.1.3. The file itself stays closed, because an SMB share
+ * does not replace an open file.
  */
 
-import { closeSync, openSync, statSync, unlinkSync } from 'node:fs';
+import { statSync, unlinkSync } from 'node:fs';
 import { normalize } from 'node:path';
 import { toPath } from '../base/bytes.js';
-import { strerror } from '../base/errno.js';
+import { errorCode, strerror } from '../base/errno.js';
 import { type Cancel, runInBackground } from '../base/file-steps.js';
 import {
   type ReplaceFailure,
@@ -33,17 +33,17 @@ export class NodesFileError extends Error {}
 export interface NodesFileDependencies {
   /** Returns '' on success, 'busy' if the file is already locked, or the errno text. */
   lock(path: string): string;
-  /** Locks NAME.lock too, which is all that Valkey locks since 9.1.3. */
-  lockCompanion?(path: string): string;
   warn(text: string): void;
 }
 
+export const lockPathOf = (path: string): string => `${path}.lock`;
+
 export class NodesFile {
   #path: string;
-  /** fileId() of the locked file. */
+  /** fileId() of the lock file. */
   #locked: string | null = null;
-  /** A descriptor of the file that the last save replaced. Without it, the rename would wait for the file's blocks to be freed. */
-  #replaced: number | null = null;
+  /** In the name of the last temporary file. */
+  #lastStamp = 0;
 
   /** Whether the last save succeeded, and the Unix time of the last one that did. */
   readonly saved = { isCurrent: true, atSeconds: 0 };
@@ -72,6 +72,7 @@ export class NodesFile {
     try {
       return readTextFile(this.#path) || null;
     } catch (failure) {
+      if (errorCode(failure) === 'ENOENT') return null;
       throw new NodesFileError(`Loading the cluster node config from ${this.name}: ${strerror(failure)}`);
     }
   }
@@ -84,20 +85,14 @@ export class NodesFile {
     const path = joinPath(directory, this.name);
     if (normalize(path) === normalize(this.#path)) return false;
     // After the directory was renamed, this is the file that we hold already.
-    if (this.#locked === null || fileId(path) !== this.#locked) this.#lock(path);
+    if (this.#locked === null || fileId(lockPathOf(path)) !== this.#locked) this.#lock(path);
     this.#path = path;
     return true;
   }
 
-  #tryLock(path: string): string {
-    const error = this.deps.lock(path);
-    if (error === '') this.#locked = fileId(path);
-    return error;
-  }
-
   #lock(path: string): void {
     const { name } = this;
-    const error = this.deps.lockCompanion?.(`${path}.lock`) || this.#tryLock(path);
+    const error = this.deps.lock(lockPathOf(path));
     if (error === 'busy') {
       throw new NodesFileError(
         `Sorry, the cluster configuration file ${name} is already used by a different Cluster node. Please make sure ` +
@@ -105,17 +100,7 @@ export class NodesFile {
       );
     }
     if (error !== '') throw new NodesFileError(`Can't open ${name} in order to acquire a lock: ${error}`);
-  }
-
-  get hasReplaced(): boolean {
-    return this.#replaced !== null;
-  }
-
-  /** Call this after save(), once the messages that waited for it have left. */
-  freeReplaced(): void {
-    const fd = this.#replaced;
-    this.#replaced = null;
-    if (fd !== null) closeSync(fd);
+    this.#locked = fileId(lockPathOf(path));
   }
 
   /** Returns null on success. Otherwise logs the failed step and returns the errno text. */
@@ -152,14 +137,8 @@ export class NodesFile {
 
   #prepare(sync: boolean): ReplaceOptions {
     this.cancelSave();
-    this.freeReplaced();
-    const temporary = `${this.#path}.tmp-${process.pid}-${Date.now()}`;
-    const beforeRename = (): void => {
-      const error = this.#tryLock(temporary);
-      if (error !== '') throw new Error(error);
-      this.#replaced = tryOpen(this.#path);
-    };
-    return { temporary, sync, beforeRename };
+    this.#lastStamp = Math.max(Date.now(), this.#lastStamp + 1);
+    return { temporary: `${this.#path}.tmp-${process.pid}-${this.#lastStamp}`, sync, isNameUnique: true };
   }
 
   #ended(failure: ReplaceFailure | null): string | null {
@@ -168,18 +147,8 @@ export class NodesFile {
       this.saved.atSeconds = Math.floor(Date.now() / 1000);
       return null;
     }
-    // The lock had moved to the temporary file, so lock the old file again.
-    if (failure.step === 'rename') this.#tryLock(this.#path);
     this.deps.warn(`${FAILURES[failure.step]}: ${failure.reason}`);
     return failure.reason;
-  }
-}
-
-function tryOpen(path: string): number | null {
-  try {
-    return openSync(toPath(path), 'r');
-  } catch {
-    return null;
   }
 }
 

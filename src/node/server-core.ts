@@ -4,7 +4,7 @@ import { ifAccessible } from '../base/errno.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
-import { filesOf, sealOf } from '../persistence/file-marks.js';
+import { filesOf, fingerprintOf } from '../persistence/file-marks.js';
 import type { Rdb } from '../persistence/rdb.js';
 import { newId } from '../replication/history.js';
 import type { Replication } from '../replication/replication.js';
@@ -35,7 +35,8 @@ export function flushData({
   rdb.flushed();
 }
 
-const sealIfReadable = (paths: readonly Buffer[]): string | null => ifAccessible(() => sealOf(paths)) ?? null;
+const sealIfReadable = (paths: readonly Buffer[]): string | null =>
+  ifAccessible(() => fingerprintOf(paths)) ?? null;
 
 function loadedFile({ aof, config, native, rdb, replication }: CoreDependencies): LoadedFile | null {
   const common = { hasKeys: native.cluster.hasKeys(), hasPlainTail: false, isSyncFile: false, resume: null };
@@ -116,6 +117,7 @@ export function serverCore(deps: CoreDependencies, pauseWrites: (paused: boolean
     offset: () => (replicaSide.discarded ? 0 : replication.following ? replicaSide.offset : history.offset),
     hasKeys: () => native.cluster.hasKeys(),
     hasDiverged: () => replication.following && replicaSide.diverged,
+    awaitsCopy: () => aof.start.awaitsCopy,
     canWriteFiles: () => !rdb.stopsWrites && (!config.bool('appendonly') || aof.stats.writeOk),
 
     aofSyncs: () => (aof.hasBase ? native.aof.state() : null),

@@ -281,7 +281,7 @@ maxmemory_policy:${policy}\r
 );
 
 function persistenceFields(
-  { aof, cluster, config, native, rdb }: ObservedServer,
+  { aof, cluster, config, journal, native, rdb }: ObservedServer,
   stats: NativeStats,
 ): string {
   const aofStats = aof.stats;
@@ -336,6 +336,7 @@ aof_pending_bio_fsync:${aofStats.pendingSyncs}\r
 aof_delayed_fsync:${aofStats.delayedSyncs}\r
 `;
   }
+  fields += formatFields(journal?.infoFields() ?? []);
   if (load.active || load.aside) fields += loadingFields(load);
   return fields;
 }

@@ -14,6 +14,7 @@ export interface ObservedServer {
   readonly native: NativeServer;
   readonly aof: Pick<AppendOnlyFile, 'stats'>;
   readonly rdb: Pick<Rdb, 'stats'>;
+  readonly journal?: { infoFields(): InfoField[] };
   /** 40 hexadecimal digits, new at every start. */
   readonly runId: string;
   readonly replication: Pick<Replication, 'infoFields' | 'primarySide' | 'replicaSide'>;

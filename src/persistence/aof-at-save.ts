@@ -25,9 +25,9 @@ export class AofAtSave {
   constructor(place: Place, writer: AofBinding | null, isAofOfAnother: boolean) {
     this.#source = writer ?? 'off';
     writer?.startSync();
-    const { seal = 'none', baseSeal = 'none' } = ifAccessible(() => findAof(place)) ?? {};
+    const { fingerprint = 'none', baseFingerprint = 'none' } = ifAccessible(() => findAof(place)) ?? {};
     this.header = headerFields(
-      { wasOn: writer?.state().error === 0, seal, baseSeal },
+      { wasOn: writer?.state().error === 0, fingerprint, baseFingerprint },
       isAofOfAnother ? '' : aofName(place),
     );
   }

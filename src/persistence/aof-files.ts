@@ -27,7 +27,7 @@ import { type ReplaceStep, replaceTextFile } from '../base/text-file.js';
 import { joinPath } from '../config/directory.js';
 import { openForCore } from '../native/descriptors.js';
 import { isAofPart, Manifest, ManifestError } from './aof-manifest.js';
-import { removeFile } from './replace-file.js';
+import { removeFile } from './remove-file.js';
 
 export interface AofLocation {
   /** The parent of the AOF directory, absolute. */

@@ -4,18 +4,20 @@
  * are allowed during loading.
  */
 import { readSync } from 'node:fs';
+import { toPath } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
 import type { Log } from '../base/log.js';
-import type { NativeServer } from '../native/addon.js';
+import { type NativeServer, openAddon } from '../native/addon.js';
 import type { AofLoadStep } from '../native/aof.js';
 import { closeUnused } from '../native/descriptors.js';
 import type { ModuleDialect } from '../native/settings.js';
 import { DIALECT_GUESSED, DIALECT_UNKNOWN, DialectEvidence } from './aof-dialect.js';
 import type { AofFiles } from './aof-files.js';
 import type { AofFile, Manifest } from './aof-manifest.js';
+import { endsWithChecksum } from './file-marks.js';
 
-/** `missing`: there is nothing to load. `empty`: there are files without contents. */
-export type AofLoaded = 'ok' | 'truncated' | 'empty' | 'missing' | 'failed';
+/** `missing`: there is nothing to load. `empty`: there are files without contents. `damaged`: no setting would help. */
+export type AofLoaded = 'ok' | 'truncated' | 'empty' | 'missing' | 'failed' | 'damaged';
 
 /** The end offset of a file's RDB part, or null if it failed to load. */
 export type RdbPart = number | null;
@@ -67,6 +69,8 @@ export interface AofLoadResult {
   readonly baseSize: number;
 }
 
+export const hasFailed = (outcome: AofLoaded): boolean => outcome === 'failed' || outcome === 'damaged';
+
 const nothing = (outcome: AofLoaded): AofLoadResult => ({ outcome, size: 0, baseSize: 0 });
 
 export async function loadAof(manifest: Manifest, deps: AofLoadDependencies): Promise<AofLoadResult> {
@@ -111,7 +115,7 @@ function* loadAll(manifest: Manifest, deps: AofLoadDependencies, now: boolean): 
   try {
     const evidence = new DialectEvidence();
     const outcome = yield* read({ now, dialect: deps.jsonDialect, evidence });
-    if (outcome === 'failed' || deps.jsonDialect !== 'auto' || !evidence.guessed)
+    if (hasFailed(outcome) || deps.jsonDialect !== 'auto' || !evidence.guessed)
       return { outcome, size, baseSize };
     if (!evidence.suggestsAnotherWriter) {
       log.warning(DIALECT_GUESSED);
@@ -121,7 +125,7 @@ function* loadAll(manifest: Manifest, deps: AofLoadDependencies, now: boolean): 
     const digest = native.aof.digestDocuments();
     deps.clear();
     native.aof.setLoading(true, size);
-    if ((yield* read({ now, dialect: 'valkey', evidence })) === 'failed') return nothing('failed');
+    if (hasFailed(yield* read({ now, dialect: 'valkey', evidence }))) return nothing('failed');
     if (native.aof.digestDocuments() === digest) return { outcome, size, baseSize };
     log.warning(DIALECT_UNKNOWN);
     return nothing('failed');
@@ -153,7 +157,8 @@ function* loadFiles(
     }
     isTruncated ||= outcome === 'truncated';
     // An empty file is no error, because other files have contents.
-    if (outcome === 'missing' || outcome === 'failed') return 'failed';
+    if (outcome === 'missing') return 'failed';
+    if (hasFailed(outcome)) return outcome;
   }
   return isTruncated ? 'truncated' : 'ok';
 }
@@ -187,12 +192,13 @@ function* loadFile(file: AofFile, deps: AofLoadDependencies, pass: Pass, last: b
     closeUnused(probe);
   }
   if (read === 0) return 'empty';
+  const path = files.absolute(files.inside(file.name)).toString('latin1');
   let offset = 0;
   const magic = head.toString('latin1', 0, read);
   if (magic === 'VALKEY' || magic === 'REDIS0' || magic.startsWith('VCS')) {
     const old = file.name === deps.appendfilename;
     log.notice(old ? 'Reading RDB preamble from AOF file...' : 'Reading RDB base file on AOF loading...');
-    const part = deps.loadRdb(files.absolute(files.inside(file.name)), pass.now);
+    const part = deps.loadRdb(toPath(path), pass.now);
     const end = part instanceof Promise ? yield part : part;
     if (end === null || end === undefined) {
       log.warning(
@@ -200,7 +206,7 @@ function* loadFile(file: AofFile, deps: AofLoadDependencies, pass: Pass, last: b
           ? `Error reading the RDB preamble of the AOF file ${file.name}, AOF loading aborted`
           : `Error reading the RDB base file ${file.name}, AOF loading aborted`,
       );
-      return 'failed';
+      return (openAddon().checkRdb(path, false)?.verdict ?? 'sound') === 'sound' ? 'failed' : 'damaged';
     }
     offset = end;
     if (old) log.notice('Reading the remaining AOF tail...');
@@ -208,7 +214,7 @@ function* loadFile(file: AofFile, deps: AofLoadDependencies, pass: Pass, last: b
   const fd = files.openForReading(file.name);
   if (typeof fd === 'string') return fd;
   if (pass.dialect !== 'auto') native.aof.assumeDialect(pass.dialect);
-  native.aof.beginLoad(fd, offset);
+  native.aof.beginLoad(fd, { begin: offset, isExcerpt: deps.sections !== undefined });
   let step: AofLoadStep;
   for (;;) {
     step = native.aof.continueLoad(SLICE_US);
@@ -216,8 +222,14 @@ function* loadFile(file: AofFile, deps: AofLoadDependencies, pass: Pass, last: b
     if (step.status !== 'more') break;
     yield;
   }
+  // The checksum follows the command that damage has made invalid.
+  const damage =
+    step.status === 'bad-command' && !deps.sections ? openAddon().findAofDamage(path, offset) : -1;
+  if (damage >= 0) return interpretEnd(file.name, { ...step, status: 'damaged', offset: damage }, deps);
   // An RDB base was synced whole, so zeros in its place are damage.
   if (step.status === 'torn' && step.validUpTo === 0 && file.name.endsWith('.base.rdb'))
+    return interpretEnd(file.name, { ...step, status: 'bad-format' }, deps);
+  if (step.status === 'torn' && !deps.sections && endsWithChecksum(toPath(path)))
     return interpretEnd(file.name, { ...step, status: 'bad-format' }, deps);
   // Only the last file may be truncated. Otherwise the next start would load the later files despite the
   // missing commands.
@@ -255,7 +267,14 @@ function interpretEnd(
         `Bad file format reading the append only file ${name}: make a backup of your AOF file, then use ` +
           'kvasir check-aof --fix <filename.manifest>',
       );
-      return 'failed';
+      return 'damaged';
+    case 'damaged':
+      log.warning(
+        `The append only file ${name} is damaged: the writes before byte ${step.offset} do not match their checksum. ` +
+          'If you have edited them, delete the #SUM line that follows them. Otherwise make a backup of your AOF file, ' +
+          'then use kvasir check-aof --fix <filename.manifest>',
+      );
+      return 'damaged';
     case 'torn':
       break;
   }

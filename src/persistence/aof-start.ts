@@ -9,13 +9,14 @@ import {
   type AofLoadDependencies,
   type AofLoadResult,
   type AofSections,
+  hasFailed,
   loadAof,
   type RdbPart,
 } from './aof-load.js';
 import type { AofStore, BaseFormat } from './aof-store.js';
-import { aofDirectory, type FoundAof, placeOf, snapshotPath } from './choice/facts.js';
+import { type FoundAof, placeOf, snapshotPath } from './choice/facts.js';
 import type { ChosenAof, DataDirectory } from './data-directory.js';
-import { isForbidden, sizeOf } from './file-contents.js';
+import { sizeOf } from './file-contents.js';
 import { finalOffsetOf } from './file-marks.js';
 import type { SlotsInFiles } from './slots-in-files.js';
 import { isGivenUp, type SnapshotJob, type SnapshotOutcome } from './snapshot-jobs.js';
@@ -68,8 +69,6 @@ export class AofStart {
   loaded: 'whole' | 'torn' | null = null;
   /** The replication offset that a node has recorded for the loaded data, or -1. */
   loadedOffset = -1;
-  /** The increments have not been read. */
-  isUnchecked = false;
   #firstBase: SnapshotJob | null = null;
   #isCancelled = false;
 
@@ -79,6 +78,11 @@ export class AofStart {
     private readonly store: AofStore,
     private readonly opened: () => void,
   ) {}
+
+  /** The node has started empty in place of a damaged AOF, and has not received its shard's data since. */
+  get awaitsCopy(): boolean {
+    return this.deps.directory.damage.isSet;
+  }
 
   /** The server is ending. */
   cancel(): void {
@@ -92,50 +96,52 @@ export class AofStart {
     const claim = this.store.claim();
     if (claim === 'busy')
       throw new ServerError('ERR_KVASIR_LOAD', 'The append-only file is in use by another server.');
-    if (this.#isOptional && (claim === 'failed' || isForbidden(aofDirectory(placeOf(this.deps.config)))))
-      this.goWithout();
-    else if (claim === 'failed') throw new AofFatal();
+    if (claim === 'failed') throw new AofFatal();
   }
 
   /**
    * Loads the files at start-up. Without `appendonly`, it changes none of them. If they cannot be replayed and the
-   * snapshot will do, it returns false and leaves the server empty.
+   * snapshot will do, the result is `passed-over`. `mayBeReplaced`: another node may have the data, so damaged files give
+   * `set-aside`. The server is empty in both cases.
    * @throws ServerError, after logging why.
    */
-  async load({ aof: found, twin }: ChosenAof, sections?: AofSections): Promise<boolean> {
+  async load(
+    { aof: found, equalSnapshot }: ChosenAof,
+    mayBeReplaced: boolean,
+    sections?: AofSections,
+  ): Promise<'loaded' | 'passed-over' | 'set-aside'> {
     const { config, directory, log, native } = this.deps;
     const isReadOnly = !config.bool('appendonly');
-    const { setting } = directory.use;
+    const { appendonly } = directory.use;
     // A change of `rename-command`, `databases` or `cluster-enabled` can make past commands invalid.
-    const mayFail = setting === 'no' || (setting !== 'yes' && twin !== null);
+    const mayUseSnapshot = appendonly === false || (appendonly === null && equalSnapshot !== null);
+    const mayFail = mayUseSnapshot || mayBeReplaced;
     const deps = { ...loadDependencies(this.deps, this.store, true, mayFail), isReadOnly, sections };
-    if (twin !== null && sections === undefined && (await this.#loadTwin(found))) return true;
-    if (this.#isCancelled) return false;
+    if (isReadOnly && equalSnapshot !== null && !sections && (await this.#loadEqualSnapshot(found)))
+      return 'loaded';
+    if (this.#isCancelled) return 'passed-over';
     const began = performance.now();
     const loaded = await (isReadOnly ? this.#loadUnlocked(found, deps) : this.#loadOwn(deps));
     // If the server closed during the load, the lock is released and another server may own the files.
-    if (this.#isCancelled) return false;
-    if (loaded?.outcome === 'missing') return false;
-    if (loaded === null || loaded.outcome === 'failed') {
-      if (!mayFail) throw new AofFatal();
+    if (this.#isCancelled || loaded?.outcome === 'missing') return 'passed-over';
+    if (loaded === null || hasFailed(loaded.outcome)) {
+      if (mayUseSnapshot) directory.passOver('aof');
+      else if (!(mayBeReplaced && loaded?.outcome === 'damaged' && directory.setDamagedAside()))
+        throw new AofFatal();
       deps.clear();
-      directory.passOver('aof');
-      return false;
+      return mayUseSnapshot ? 'passed-over' : 'set-aside';
     }
     this.store.baseSize = loaded.baseSize;
     this.loaded = loaded.outcome === 'truncated' ? 'torn' : 'whole';
     this.loadedOffset = native.aof.loadedOffset();
     log.notice(`DB loaded from append only file: ${((performance.now() - began) / 1000).toFixed(3)} seconds`);
-    return true;
+    return 'loaded';
   }
 
-  /**
-   * Loads the snapshot that has the AOF's data, as a base. That is faster than a replay, and keeps the keys' use counts. The
-   * AOF goes on, and is rewritten because nothing has checked it.
-   */
-  async #loadTwin({ manifest, mark }: FoundAof): Promise<boolean> {
-    const { config, directory, log, native, loadRdb } = this.deps;
-    if (directory.use.setting !== 'default' || !config.bool('appendonly') || manifest === null) return false;
+  /** Loads the snapshot that has the AOF's data, as if it were that AOF. That is faster, and keeps the keys' use counts. */
+  async #loadEqualSnapshot({ manifest }: FoundAof): Promise<boolean> {
+    const { config, log, native, loadRdb } = this.deps;
+    if (manifest === null) return false;
     const path = snapshotPath(placeOf(config));
     const began = performance.now();
     native.aof.setLoading(true, sizeOf(path) ?? 0);
@@ -146,23 +152,17 @@ export class AofStart {
       loadDependencies(this.deps, this.store, false).clear();
       return false;
     }
-    this.#openManifest();
+    this.store.adoptManifest(manifest);
     this.loaded = 'whole';
     this.loadedOffset = finalOffsetOf(this.store.listedPaths);
-    this.isUnchecked = mark.length > 0;
-    this.store.baseSize = this.store.files.size(this.store.manifest.files[0]!.name) ?? 0;
     log.notice(`DB loaded from disk: ${((performance.now() - began) / 1000).toFixed(3)} seconds`);
     return true;
   }
 
-  #openManifest(): void {
+  #loadOwn(deps: AofLoadDependencies): Promise<AofLoadResult> {
     this.store.readManifest();
     this.store.upgrade();
     this.store.recoverManifest();
-  }
-
-  #loadOwn(deps: AofLoadDependencies): Promise<AofLoadResult> {
-    this.#openManifest();
     return loadAof(this.store.manifest, deps);
   }
 
@@ -197,31 +197,10 @@ export class AofStart {
       }
     } catch (error) {
       if (this.#isCancelled) return;
-      if (!this.#isOptional || !(error instanceof AofFatal)) throw error;
-      return this.goWithout();
+      throw error;
     }
     this.opened();
     store.deleteHistory();
-  }
-
-  get isRequired(): boolean {
-    return this.deps.config.bool('appendonly') && !this.#isOptional;
-  }
-
-  /** The server goes on without an AOF if it cannot create one. */
-  get #isOptional(): boolean {
-    return this.deps.directory.use.setting === 'default';
-  }
-
-  goWithout(cause = 'The AOF cannot be written', remedy = 'Make dir writable'): void {
-    const { config, log } = this.deps;
-    log.warning(
-      `WARNING: ${cause}, so the server runs without one, and a crash loses the writes since the last save. ` +
-        `${remedy}, or set appendonly no.`,
-    );
-    config.assign('appendonly', 'no');
-    config.presets.delete('appendonly');
-    this.store.release();
   }
 
   /** Clients get -LOADING meanwhile, because no file could take their writes yet. */

@@ -388,8 +388,8 @@ export class AofStore {
     // Only the increment has the later writes of that snapshot.
     if (isOvertaken && mode !== 'off' && !this.#native.aof.sync()) return false;
     const paths = { base: files.absolute(temporary), sequence: manifest.baseSeq, increments: [] };
-    const overtaken = isOvertaken && mode === 'off' ? paths : null;
-    const isInstalled = this.#directory.installBase(this.#place, overtaken, () => {
+    const unused = mode === 'off' ? { paths, isOvertaken } : null;
+    const isInstalled = this.#directory.installBase(this.#place, unused, () => {
       const moved = moves.every(({ kind, from, name }) => this.#moveIn(kind, from, name));
       if (moved && this.#commit(manifest)) return true;
       if (this.#manifest !== manifest) for (const { name } of moves) files.remove(files.inside(name));
@@ -428,7 +428,7 @@ export class AofStore {
     this.#closedSize = 0;
   }
 
-  /** Needs no disk space. */
+  /** Deletes a retired AOF. Its record goes last, so that a crash leaves the rest retired or beside a newer snapshot. */
   deleteAll(): void {
     const { files } = this;
     for (const name of [...files.parts(), `${this.#name}.manifest`]) files.remove(files.inside(name));

@@ -6,16 +6,15 @@
  * native/core/persist/aof/aof_writer.h writes the increments.
  */
 
-import { constants } from 'node:os';
 import { check } from '../base/check.js';
 import { sleep } from '../base/timers.js';
-import { findParameter } from '../config/config.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import { AofAtSave } from './aof-at-save.js';
 import { AofFatal } from './aof-files.js';
 import { type AofLoadDependencies, type AofLoadResult, loadAof, loadAofNow } from './aof-load.js';
 import { AofStart, type AofStartDependencies, baseFormatOf, loadDependencies } from './aof-start.js';
 import { type AofObserver, AofStore, type BaseFormat, type BaseWatcher } from './aof-store.js';
+import { implyAof, isAppendonlyGiven, needsAof } from './choice/aof-setting.js';
 import { placeOf } from './choice/facts.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status } from './effects.js';
 import type { AofPaths } from './file-marks.js';
@@ -37,8 +36,10 @@ export interface AofDependencies extends AofStartDependencies {
   readonly saving: () => boolean;
   /** The data set is partly loaded, or a script is partly executed. */
   readonly isDatasetInconsistent: () => boolean;
-  /** Starts or schedules a background save. */
-  readonly save: () => void;
+  /** The server is in a group or in durable mode. */
+  readonly isDurable: () => boolean;
+  /** A new or loaded base has become the newest data, and takes writes. */
+  readonly based: () => void;
   /** Ends the server. */
   readonly fatal: () => void;
 }
@@ -79,6 +80,8 @@ export class AppendOnlyFile {
   /** A full sync is replacing the data. The AOF stays off until restartAfterSync(), whatever `appendonly` says. */
   #suspended = false;
   #closed = false;
+  /** Turning on an AOF that was not asked for has failed, and no setting has changed since. */
+  #hasFailedToImply = false;
 
   constructor(deps: AofDependencies) {
     const { config, log, native } = deps;
@@ -86,6 +89,11 @@ export class AppendOnlyFile {
     this.#store = new AofStore(config, log, native, deps.directory);
     this.start = new AofStart(deps, this.#store, () => this.#step({ type: 'base-adopted' }));
     config.onApply('appendonly', () => this.#applyAppendonly());
+    config.onChange((names) => {
+      if (names.includes('appendonly')) return;
+      this.#hasFailedToImply = false;
+      this.#implyIfNeeded();
+    });
     let dbfilename = config.str('dbfilename');
     config.onChange(() => {
       if (config.str('dbfilename') === dbfilename) return;
@@ -133,11 +141,6 @@ export class AppendOnlyFile {
   /** CONFIG RESETSTAT */
   resetStats(): void {
     this.#rewrites = 0;
-  }
-
-  /** It is on only because the server has save points. */
-  get isByDefault(): boolean {
-    return this.#deps.config.isDerived(findParameter('appendonly')!);
   }
 
   get rewriting(): boolean {
@@ -271,6 +274,16 @@ export class AppendOnlyFile {
     return undefined;
   }
 
+  #implyIfNeeded(): void {
+    const { config, isDatasetInconsistent, isDurable } = this.#deps;
+    if (config.bool('appendonly') || this.#hasFailedToImply || this.#closed || isAppendonlyGiven(config))
+      return;
+    if (!needsAof(config, isDurable()) || isDatasetInconsistent()) return;
+    implyAof(config);
+    this.#hasFailedToImply = this.#applyAppendonly() !== undefined;
+    if (this.#hasFailedToImply) config.derive('appendonly', 'no');
+  }
+
   #enable(): boolean {
     if (!this.#claim()) return false;
     this.#step({ type: 'enable', ...this.#obstacles() });
@@ -305,16 +318,6 @@ export class AppendOnlyFile {
     this.#releaseIfUnused();
   }
 
-  /**
-   * DEBUG has changed the data without logging that. An AOF that was not asked for is written anew, because it must not hide
-   * the snapshots that have the change.
-   */
-  changedWithoutLog(): void {
-    if (this.#state.mode === 'off' || this.#deps.directory.use.setting === 'yes') return;
-    this.#step({ type: 'disable' });
-    this.#step({ type: 'files-outdated' });
-  }
-
   /** The full sync has ended. rdb: the name of a file in `dir` that holds exactly the present data. */
   async restartAfterSync(rdb: string | null): Promise<void> {
     const { config, log, fatal } = this.#deps;
@@ -325,9 +328,7 @@ export class AppendOnlyFile {
     // A running save has found the AOF off, and would retire it.
     const adoptable =
       rdb !== null && config.bool('aof-use-rdb-preamble') && !this.#state.rewriting && !this.#deps.saving();
-    // Those who have not asked for an AOF expect to find the snapshot.
-    const isWanted = this.#deps.directory.use.setting === 'default';
-    if (stopped() && adoptable && !isWanted && this.#claim() && this.#store.adoptRdb(rdb)) {
+    if (stopped() && adoptable && this.#claim() && this.#store.adoptRdb(rdb)) {
       this.#step({ type: 'base-adopted' });
       this.#store.deleteHistory();
     }
@@ -364,12 +365,9 @@ export class AppendOnlyFile {
   /** Starts a rewrite that is due. */
   tick(): void {
     const { config, native, saving, isDatasetInconsistent } = this.#deps;
+    this.#implyIfNeeded();
     const { mode, scheduled, rewriting } = this.#state;
     check(mode !== 'waiting' || rewriting || scheduled, 'an AOF without a base has a rewrite under way');
-    if (mode !== 'off' && !isDatasetInconsistent() && this.#yieldsDisk) {
-      this.#giveUp();
-      return;
-    }
     if (rewriting || (mode === 'off' && !scheduled) || isDatasetInconsistent()) return;
     this.#step({
       type: 'tick',
@@ -384,24 +382,13 @@ export class AppendOnlyFile {
     this.#releaseIfUnused();
   }
 
-  get #yieldsDisk(): boolean {
-    const { config, native } = this.#deps;
-    if (!this.isByDefault || config.bool('durable-replication')) return false;
-    return [constants.errno.ENOSPC, constants.errno.EDQUOT].includes(native.aof.state().error);
-  }
-
-  /** Leaves the snapshot as the only data file. */
-  delete(): void {
-    this.#deps.native.aof.discard();
-    this.#step({ type: 'disable' });
-    if (this.holds(placeOf(this.#deps.config).dir)) this.#store.deleteAll();
-  }
-
-  /** Frees the disk for snapshots, which may have been all that it was sized for. */
-  #giveUp(): void {
-    this.delete();
-    this.start.goWithout('The disk is too full for the AOF', 'Free some space and set appendonly yes');
-    this.#deps.save();
+  /** Deletes an AOF that was not asked for, once the snapshot has its data and the journal takes the writes. */
+  deleteIfObsolete(): void {
+    const { directory, log } = this.#deps;
+    if (!directory.hasObsoleteAof || !this.#claim()) return;
+    log.notice('Deleting the AOF, because the snapshot and its journal have replaced it');
+    this.#store.deleteAll();
+    this.#releaseIfUnused();
   }
 
   #obstacles() {
@@ -412,6 +399,7 @@ export class AppendOnlyFile {
     const { state, effects } = rewriteStep(this.#state, event);
     this.#state = state;
     for (const effect of effects) this.#apply(effect);
+    if (this.hasBase && (event.type === 'base-adopted' || event.type === 'rewritten')) this.#deps.based();
     return effects;
   }
 
@@ -523,27 +511,20 @@ export class AppendOnlyFile {
 
   /** A shutdown step: makes the AOF complete and durable, by a rewrite if necessary. Returns why it is not, or null. */
   finalSync(flags: ShutdownFlags): string | null {
-    const { config, directory, log, native } = this.#deps;
+    const { log, native } = this.#deps;
     const firstRewriteRuns = this.#state.mode === 'waiting' && this.#state.rewriting;
-    // A server that has not asked for an AOF stops as one without would. Its final snapshot retires the old AOF.
-    const isSaved = directory.use.setting === 'default' && config.value('save').length > 0;
     if (firstRewriteRuns) {
-      if (!flags.has('force') && !isSaved) return 'Writing initial AOF';
+      if (!flags.has('force')) return 'Writing initial AOF';
       log.warning('Writing initial AOF. Exit anyway.');
     }
     if (this.#running !== null) {
       log.warning('Cancelling the running AOF rewrite to shut down');
       this.#running.cancel('shutdown');
     }
-    // A backup records the last state from the AOF.
-    if (this.#state.mode === 'off' || (firstRewriteRuns && (!isSaved || config.str('backup-to') === '')))
-      return null;
+    if (this.#state.mode === 'off' || firstRewriteRuns) return null;
     // If `dir` has changed or the directory was deleted, the next start would not find the open files.
-    if (!flags.has('nosave') && !this.#claim() && this.#store.displaced) {
-      if (!isSaved) return 'Error trying to write the AOF';
-      this.#step({ type: 'disable' });
-      return null;
-    }
+    if (!flags.has('nosave') && !this.#claim() && this.#store.displaced)
+      return 'Error trying to write the AOF';
     if (this.#state.mode === 'on') {
       log.notice('Calling fsync() on the AOF file.');
       if (native.aof.sync()) return null;

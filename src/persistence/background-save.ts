@@ -13,8 +13,11 @@ const GIVE_UPS_PER_ERROR = 3;
 /** If it does not, the delay doubles with each further one, up to these seconds. */
 const LONGEST_RETRY_DELAY = 300;
 
-/** `sockets`: a diskless sync. It excludes other saves, but its outcome says nothing about the disk. */
-export type SaveTarget = 'disk' | 'sockets';
+/**
+ * `sockets`: a diskless sync. It excludes other saves, but its outcome says nothing about the disk.
+ * `journal`: a save to the disk that only the journal has asked for, so its failure is no error.
+ */
+export type SaveTarget = 'disk' | 'sockets' | 'journal';
 
 export interface SaveState {
   /** When the running save began, in monotonic seconds; null: none is running. */
@@ -104,7 +107,7 @@ export function saveStep(state: SaveState, event: SaveEvent): SaveTransition {
     case 'tick':
       return tick(state, event);
     case 'started':
-      if (event.target === 'sockets') return { state: { ...state, began: event.now }, effects: [] };
+      if (event.target !== 'disk') return { state: { ...state, began: event.now }, effects: [] };
       return { state: { ...state, began: event.now, lastTry: event.now, scheduled: false }, effects: [] };
     case 'not-started':
       return { state: { ...state, lastTry: event.now, lastOk: false, givenUp: 0 }, effects: [] };
@@ -118,7 +121,8 @@ function ended(
   { now, target, outcome }: Extract<SaveEvent, { type: 'ended' }>,
 ): SaveTransition {
   const idle = { ...state, began: null, lastSeconds: now - (state.began ?? now) };
-  if (target === 'sockets') return { state: idle, effects: [] };
+  if (target === 'sockets' || (target === 'journal' && outcome.kind !== 'done'))
+    return { state: idle, effects: [] };
   switch (outcome.kind) {
     case 'done':
       return {

@@ -26,6 +26,8 @@ export interface CheckAofIo {
   ask(): string;
   /** Checks the RDB at the start of a file and prints the findings. `end`: the RDB's end offset. */
   checkRdb(path: string): { verdict: RdbVerdict; end: number };
+  /** The addon's findAofDamage(). */
+  findDamage(path: string, begin: number): number;
 }
 
 export interface CheckAofOptions {
@@ -64,6 +66,8 @@ export class AofCheck {
   #isForeign = false;
   /** The end of the offset annotations with which that file begins. */
   #logStart = 0;
+  /** The end of the last offset annotation in that file. */
+  #batchStart = 0;
 
   constructor(io: CheckAofIo, options: CheckAofOptions) {
     this.#io = io;
@@ -162,7 +166,14 @@ export class AofCheck {
         begin = end;
       }
       const reader = new AofScanner(fd, begin);
-      const whole = this.#readCommands(reader, name, path, fd, last);
+      const whole = this.#readCommands(
+        reader,
+        name,
+        path,
+        fd,
+        last,
+        this.#io.findDamage(fromUtf8(path), begin),
+      );
       if (whole === null) return 'truncated-to-time';
       return this.#judge(name, fd, size, whole, last);
     } finally {
@@ -171,14 +182,29 @@ export class AofCheck {
   }
 
   /** Returns the end offset of the last complete command or transaction; null if the file was truncated at a timestamp. */
-  #readCommands(reader: AofScanner, name: string, path: string, fd: number, last: boolean): number | null {
+  #readCommands(
+    reader: AofScanner,
+    name: string,
+    path: string,
+    fd: number,
+    last: boolean,
+    damage: number,
+  ): number | null {
     const open = { multi: 0 };
     let whole = reader.offset;
     let commands = whole === 0 ? 0 : 1;
     let first: number;
     this.#logStart = 0;
+    this.#batchStart = whole;
     for (;;) {
       if (open.multi === 0) whole = reader.offset;
+      if (reader.offset === damage) {
+        this.#errorOffset = whole = this.#batchStart;
+        this.#fail(`The writes up to byte ${damage} do not match their checksum`);
+        this.#io.out(`${this.#error}\n`);
+        this.#isForeign = false;
+        return whole;
+      }
       first = reader.peek();
       if (first < 0) break;
       if (first === 0x23) {
@@ -264,7 +290,8 @@ export class AofCheck {
       this.#fail('Torn annotation at the end of the file');
       return true;
     }
-    if (line.startsWith('#O') && at === this.#logStart) this.#logStart = reader.offset;
+    if (/^#(O|SUM)/.test(line) && at === this.#logStart) this.#logStart = reader.offset;
+    if (line.startsWith('#O')) this.#batchStart = reader.offset;
     if (truncateTo === null || !line.startsWith('#TS:')) return true;
     const [, digits = '', rest = ''] = /^#TS:([ \t]*[+-]?\d*)(.?)/s.exec(line)!;
     if (rest !== '\r') this.#stop('Invalid timestamp annotation\n');

@@ -5,20 +5,20 @@
  * The line that will be true is added after those that match. The rename ends their match, so it alone commits, and they are
  * dropped afterwards. A crash or power loss at any step therefore leaves a first matching line that names the newer file.
  */
-import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { toPath, toUtf8 } from '../base/bytes.js';
-import { errorCode, strerror } from '../base/errno.js';
+import { errorCode, ifAccessible, strerror } from '../base/errno.js';
 import { type FileSteps, runNow } from '../base/file-steps.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
-import { directorySyncSteps } from '../base/sync-directory.js';
+import { directorySyncSteps, fileSyncSteps } from '../base/sync-directory.js';
 import { replaceSteps } from '../base/text-file.js';
 import type { Config } from '../config/config.js';
 import { openAddon } from '../native/addon.js';
 import type { SaveFailure } from '../native/rdb.js';
-import { type AofUse, keepsAof } from './choice/aof-setting.js';
-import { chooseDataFile, type DataFile, haveSameData } from './choice/choose.js';
+import { isAppendonlyGiven } from './choice/aof-setting.js';
+import { type AofUse, chooseDataFile, type DataFile, haveSameData } from './choice/choose.js';
 import {
   aofDirectory,
   aofName,
@@ -36,16 +36,18 @@ import {
   recordName,
   recordPath,
   snapshotPath,
+  snapshotPathOf,
   writtenAt,
 } from './choice/facts.js';
 import type { RdbHeader } from './choice/rdb-header.js';
 import { covers, formatRecord, type Line, matchingLines, NO_AOF, retired } from './choice/record.js';
+import { DamageMark } from './damage-mark.js';
 import { unixTime } from './effects.js';
 import { createLike } from './file-access.js';
 import { isClosed, isForbidden } from './file-contents.js';
 import { type AofPaths, markOfAof } from './file-marks.js';
-import { replaceFile } from './replace-file.js';
-import { keepUnloaded, UNLOADED } from './unloaded-files.js';
+import { segmentPaths } from './journal/segment-files.js';
+import { keepUnloaded, UNLOADED, type UnloadedFiles } from './unloaded-files.js';
 
 /** How the AOF stands to a snapshot that is about to be installed. */
 export type Coverage =
@@ -64,12 +66,13 @@ export interface ChosenAof {
   readonly file: 'aof';
   readonly aof: FoundAof;
   /** The header of the snapshot, if that has the same data. */
-  readonly twin: RdbHeader | null;
+  readonly equalSnapshot: RdbHeader | null;
 }
 
 export class DataDirectory {
   /** The snapshots that this process has installed. */
   snapshots = 0;
+  readonly damage: DamageMark;
   #newest: DataFile = 'snapshot';
   /** The file that a guess has passed over, until it is safe from being replaced. */
   #unloaded: { readonly place: Place; readonly file: DataFile } | null = null;
@@ -90,6 +93,7 @@ export class DataDirectory {
     private readonly holdsAof: (dir: string) => boolean,
   ) {
     this.#firstName = config.str('dbfilename');
+    this.damage = new DamageMark(snapshotPathOf(config), log);
   }
 
   /** The file that the next start would load. */
@@ -98,17 +102,18 @@ export class DataDirectory {
   }
 
   /** Changes no file. @throws ServerError if an operator has to choose. */
-  choose(vouched: DataFile | null): ChosenFile {
+  choose(fileNamedByNode: DataFile | null): ChosenFile {
     const place = placeOf(this.config);
     const [record, recorded, snapshot, found] = readAtStart(
       place,
       () => [readRecord(place), writtenAt([recordPath(place)]), findSnapshot(place), findAof(place)] as const,
     );
     // Another account's directory shows nothing, which is no reason for a server that has not asked for an AOF to stay down.
-    const isForeign = ['default', 'none'].includes(this.use.setting) && isClosed(aofDirectory(place));
+    const isForeign = this.use.appendonly === null && !this.use.writes && isClosed(aofDirectory(place));
     const aof = found && { ...found, isLocked: isForeign || this.isAofOfAnother(place) };
     const wasAofSaved = this.config.value('save').length > 0 && recorded >= (aof?.written ?? 0);
-    const choice = chooseDataFile({ snapshot, aof, record, setting: this.use.setting, vouched, wasAofSaved });
+    const choice = chooseDataFile({ snapshot, aof, record, use: this.use, fileNamedByNode, wasAofSaved });
+    if (aof !== null) this.log.verbose(`The rule '${choice.rule}' chooses the data file.`);
     if (choice.kind === 'ambiguous') throw ambiguity(place);
     this.#newest = choice.file;
     this.#isAdopted = aof !== null && (record === null ? choice.file === 'aof' : !record.isImplied);
@@ -117,7 +122,32 @@ export class DataDirectory {
     if (choice.kind === 'guessed') this.passOver(choice.file === 'aof' ? 'snapshot' : 'aof');
     if (choice.file === 'snapshot' || aof === null) return { file: 'snapshot' };
     // Release 0.9.0 also calls the AOF on while a replica's lags behind a full sync.
-    return { file: 'aof', aof, twin: snapshot?.isSalted && haveSameData(snapshot, aof) ? snapshot : null };
+    return {
+      file: 'aof',
+      aof,
+      equalSnapshot: snapshot?.writerKeepsRecord && haveSameData(snapshot, aof) ? snapshot : null,
+    };
+  }
+
+  /** Whether a start could load an AOF that this server does not write, and so pass over the snapshot's journal. */
+  get hasUnretiredAof(): boolean {
+    const place = placeOf(this.config);
+    const aof = this.#isRecordOurs(place) ? ifAccessible(() => findAof(place)) : null;
+    return aof != null && !this.#isRetired(place, aof);
+  }
+
+  /** Whether the AOF is one that no operator has asked for, and the snapshot has replaced it. */
+  get hasObsoleteAof(): boolean {
+    const place = placeOf(this.config);
+    const isImplied = this.#isRecordOurs(place) && ifAccessible(() => readRecord(place))?.isImplied;
+    const aof = isImplied ? ifAccessible(() => findAof(place)) : null;
+    return aof != null && this.#isRetired(place, aof);
+  }
+
+  #isRetired(place: Place, aof: FoundAof): boolean {
+    const read = () =>
+      matchingLines(readRecord(place)?.lines ?? [], markOfSnapshot(snapshotPath(place)), aof.mark);
+    return ifAccessible(read)?.[0]?.kind === 'retired';
   }
 
   /** The start loads the other file, although this one may have data that it lacks. */
@@ -131,6 +161,13 @@ export class DataDirectory {
     this.log.warning(toUtf8(text));
   }
 
+  /** Keeps both data files in `unloaded/`, before an empty AOF replaces the damaged one. Returns false after a failure. */
+  setDamagedAside(): boolean {
+    const place = placeOf(this.config);
+    const files = { snapshot: snapshotPath(place), ...filesOf(place, 'aof') };
+    return keepUnloaded(place.dir, files, this.log) && this.damage.set();
+  }
+
   /** Renames the synced file `temporary` to the snapshot. Returns the failure, or null. */
   *installSnapshot(place: Place, temporary: string, coverage: Coverage): FileSteps<SaveFailure | null> {
     let operation = 'record';
@@ -141,7 +178,7 @@ export class DataDirectory {
       const lines = aof === null ? [] : yield* linesAfterSave(aof, markOfSnapshot(temporary), coverage);
       const isRecorded = aof !== null && (yield* this.#addForSave(place, aof, lines, coverage));
       operation = 'rename';
-      replaceFile(toPath(temporary), toPath(snapshotPath(place)));
+      yield { from: toPath(temporary), to: toPath(snapshotPath(place)) };
       this.snapshots++;
       this.#newest = coverage === 'complete' ? 'aof' : 'snapshot';
       operation = 'fsync-directory';
@@ -155,23 +192,29 @@ export class DataDirectory {
 
   /**
    * Runs `commit`, which makes a manifest with a new base durable. Returns false after a failure, which is logged.
-   * @param overtaken The new AOF, if the snapshot has later data.
+   * @param unused The new AOF, if it is off. `isOvertaken`: a snapshot has been saved since its base began.
    */
-  installBase(place: Place, overtaken: AofPaths | null, commit: () => boolean): boolean {
+  installBase(
+    place: Place,
+    unused: { paths: AofPaths; isOvertaken: boolean } | null,
+    commit: () => boolean,
+  ): boolean {
+    // An AOF that is off stays the newer file if it was, because no journal continues the snapshot then.
+    const isRetired = unused !== null && (unused.isOvertaken || this.#newest === 'snapshot');
     let lines: Line[];
     try {
       this.#keepUnloaded();
       this.#takeOver(place);
-      lines = [
-        overtaken === null ? covers(markOfSnapshot(snapshotPath(place))) : retired(markOfAof(overtaken)),
-      ];
+      const snapshot = markOfSnapshot(snapshotPath(place));
+      const after = unused?.isOvertaken ? undefined : snapshot;
+      lines = [isRetired ? retired(markOfAof(unused.paths), after) : covers(snapshot)];
       runNow(this.#add(place, findAof(place), lines));
     } catch (error) {
       this.log.warning(`Can't write the record ${recordName(place)}: ${reasonOf(error)}`);
       return false;
     }
     if (!commit()) return false;
-    this.#newest = overtaken === null ? 'aof' : 'snapshot';
+    this.#newest = isRetired ? 'snapshot' : 'aof';
     runNow(this.#dropOthers(place, lines));
     return true;
   }
@@ -215,7 +258,7 @@ export class DataDirectory {
     const isKnown = this.#ownDirs.has(place.dir);
     if (isKnown && !this.#isImplied(place)) return;
     if (!isKnown && findAof(place)?.isUnused === false)
-      keepUnloaded(place.dir, pathsOf(place, 'aof'), this.log);
+      keepUnloaded(place.dir, filesOf(place, 'aof'), this.log);
     const ours = [place.dbfilename, ...(isKnown ? [this.#firstName, this.config.str('dbfilename')] : [])];
     for (const dbfilename of pairedSnapshots(place).filter((name) => !ours.includes(name)))
       rmSync(toPath(recordPath({ ...place, dbfilename })), { force: true });
@@ -276,10 +319,11 @@ export class DataDirectory {
     if (failure !== null) throw new WriteError(failure.reason);
   }
 
-  /** A server that has started without an AOF leaves that to the AOF's owner. */
+  /** A server without an AOF leaves that to the AOF's owner. */
   #isImplied(place: Place): boolean {
-    if (!keepsAof(this.use.setting)) return readRecord(place)?.isImplied ?? false;
-    return this.use.followsSnapshot && !this.#isAdopted;
+    const { config, use } = this;
+    if (!config.bool('appendonly')) return readRecord(place)?.isImplied ?? false;
+    return use.isNamedAfterSnapshot && !isAppendonlyGiven(config) && !this.#isAdopted;
   }
 
   /** False for the AOF of another server, or of another account. */
@@ -291,7 +335,7 @@ export class DataDirectory {
   #keepUnloaded(): void {
     if (this.#unloaded === null) return;
     const { place, file } = this.#unloaded;
-    keepUnloaded(place.dir, pathsOf(place, file), this.log);
+    keepUnloaded(place.dir, filesOf(place, file), this.log);
     this.#unloaded = null;
   }
 }
@@ -323,14 +367,7 @@ function* linesAfterSave(aof: FoundAof, snapshot: string, coverage: Coverage): F
 /** Only the last two files of an AOF can have unsynced writes. */
 function* syncLast(paths: readonly string[]): FileSteps<boolean> {
   try {
-    for (const path of paths.slice(-2)) {
-      const fd = openSync(toPath(path), 'r');
-      try {
-        yield { fd, dataOnly: true };
-      } finally {
-        closeSync(fd);
-      }
-    }
+    for (const path of paths.slice(-2)) yield* fileSyncSteps(toPath(path));
     return true;
   } catch {
     return false;
@@ -341,8 +378,9 @@ function nameOf(place: Place, file: DataFile): string {
   return file === 'aof' ? `${aofName(place)}*` : place.dbfilename;
 }
 
-function pathsOf(place: Place, file: DataFile): string[] {
-  return file === 'aof' ? [manifestPath(place), ...(findAof(place)?.paths ?? [])] : [snapshotPath(place)];
+function filesOf(place: Place, file: DataFile): UnloadedFiles {
+  if (file === 'aof') return { linked: [manifestPath(place), ...(findAof(place)?.paths ?? [])] };
+  return { snapshot: snapshotPath(place), linked: segmentPaths(snapshotPath(place)) };
 }
 
 function ambiguity(place: Place): ServerError {

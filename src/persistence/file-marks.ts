@@ -11,7 +11,7 @@ export interface AofPaths {
 }
 
 export interface AofMark {
-  /** The sequence number and the seal of the base. */
+  /** The sequence number and the fingerprint of the base. */
   readonly id: string;
   /** The size of the increments. */
   readonly length: number;
@@ -36,6 +36,7 @@ function readPart(path: Buffer, start: number, length: number): Buffer {
 }
 
 export const lengthOf = (path: Buffer): number => statSync(path).size;
+export const headOf = (path: Buffer, length: number): Buffer => readPart(path, 0, length);
 export const tailOf = (path: Buffer, length: number): Buffer => readPart(path, -length, length);
 
 /** The replication offset in the annotation that ends a node's AOF, or -1. */
@@ -45,13 +46,17 @@ export function finalOffsetOf({ increments }: AofPaths): number {
   return Number(/(?:^|\r\n)#OFFSET:(\d+)\r\n$/.exec(tail)?.[1] ?? -1);
 }
 
+/** Whether the file ends as a whole batch of a node's AOF does. If it seems torn even so, a length in it is damaged. */
+export const endsWithChecksum = (path: Buffer): boolean =>
+  /\n#SUM:\d+:[0-9a-f]{16}\r\n#OFFSET:\d+\r\n$/.test(tailOf(path, SAMPLE_BYTES).toString('latin1'));
+
 /** The hash of the size and both ends of each file that is not empty. */
-export function sealOf(paths: readonly Buffer[]): string {
+export function fingerprintOf(paths: readonly Buffer[]): string {
   const hash = createHash('sha256');
   for (const path of paths.filter(lengthOf))
     hash
       .update(`${lengthOf(path)} `)
-      .update(readPart(path, 0, SAMPLE_BYTES))
+      .update(headOf(path, SAMPLE_BYTES))
       .update(tailOf(path, SAMPLE_BYTES));
   return hash.digest('hex').slice(0, 32);
 }
@@ -63,5 +68,5 @@ export const filesOf = ({ base, increments }: AofPaths): Buffer[] => [
 
 export function markOfAof({ base, sequence, increments }: AofPaths): AofMark {
   const length = increments.reduce((sum, path) => sum + lengthOf(path), 0);
-  return { id: `${sequence}-${sealOf(base === null ? [] : [base])}`, length };
+  return { id: `${sequence}-${fingerprintOf(base === null ? [] : [base])}`, length };
 }

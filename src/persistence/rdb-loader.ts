@@ -137,13 +137,15 @@ export class RdbLoader {
   }
 
   /**
-   * Loads `dbfilename` at start-up, if it exists.
+   * Loads `dbfilename` at start-up, if it exists. `isContinued`: commands follow, and the caller has announced the load.
    * @throws ServerError if it cannot be loaded.
    */
-  async restore(): Promise<void> {
+  async restore({ isContinued = false } = {}): Promise<void> {
     const { log } = this.#deps;
     const began = performance.now();
-    const result = await this.load({ propagate: true });
+    const result = await (isContinued
+      ? this.#load(this.#file(), { aofBase: true })
+      : this.load({ propagate: true }));
     if (result === 'ok') {
       this.foundAtStart = true;
       log.notice(`DB loaded from disk: ${((performance.now() - began) / 1000).toFixed(3)} seconds`);

@@ -8,12 +8,18 @@
 import { toPath } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
-import { type Cancel, runInBackground, runNow } from '../base/file-steps.js';
+import { type Cancel, isBeingRenamed, runInBackground, runNow } from '../base/file-steps.js';
 import { parseCpuList } from '../config/cpu-list.js';
 import { joinPath, tempTagFor } from '../config/directory.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { SavePoint } from '../config/special.js';
-import type { ReplicationFields, SaveFailure, SaveFileOptions, SignalLine } from '../native/rdb.js';
+import type {
+  HeaderField,
+  ReplicationFields,
+  SaveFailure,
+  SaveFileOptions,
+  SignalLine,
+} from '../native/rdb.js';
 import type { AofAtSave } from './aof-at-save.js';
 import {
   hasSaveError,
@@ -24,17 +30,20 @@ import {
   saveStep,
 } from './background-save.js';
 import { type Place, placeOf } from './choice/facts.js';
+import { journalFields } from './choice/rdb-header.js';
 import type { DataDirectory } from './data-directory.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status, unixTime } from './effects.js';
 import { createLike } from './file-access.js';
+import type { Journal } from './journal/journal.js';
 import { RdbLoader, type RdbLoaderDependencies } from './rdb-loader.js';
-import { removeFile } from './replace-file.js';
+import { removeFile } from './remove-file.js';
 import {
   type CancelReason,
   type Install,
   isGivenUp,
   type SnapshotJob,
   type SnapshotJobs,
+  type SnapshotOutcome,
   unknownOutcome,
 } from './snapshot-jobs.js';
 import { SnapshotLock } from './snapshot-lock.js';
@@ -43,7 +52,7 @@ import { holdTemporaryFile } from './temporary-files.js';
 export interface SaveOptions {
   /** The file will be read again soon: it may stay in the page cache. */
   keepCache?: boolean;
-  /** The data has a change that is not in the replication log yet, so the file must not record a replication position. */
+  /** FLUSHALL has run but is not in the replication log yet, so the file must not record a replication position. */
   unlogged?: boolean;
   /** A SIGINT during the save logs this line, removes the temporary file and ends the process. */
   interrupt?: SignalLine | undefined;
@@ -59,6 +68,7 @@ export interface RdbDependencies extends RdbLoaderDependencies {
   directory: DataDirectory;
   /** Tells the AOF of a save that begins. */
   beginSave: () => AofAtSave;
+  journal: Journal;
 }
 
 /** Statistics for INFO persistence. Times are in seconds, or -1. */
@@ -84,6 +94,16 @@ interface SaveFiles {
   readonly path: string;
   readonly temporaryName: string;
   readonly temporaryPath: string;
+}
+
+/** A save to `dbfilename` that has begun. */
+interface FileSave extends SaveFiles {
+  readonly aof: AofAtSave;
+  readonly header: HeaderField[];
+  /** False: another server has the snapshot's lock. */
+  readonly isLocked: boolean;
+  /** Removes the temporary file unless it was installed, and tells the journal. */
+  end(outcome: SnapshotOutcome['kind']): void;
 }
 
 const LOCKED: SaveFailure = { operation: 'lock', error: 'another server has locked it' };
@@ -160,27 +180,31 @@ export class Rdb {
     const { directory, native } = this.#deps;
     // A background save uses the same temporary file, and the older snapshot must not replace the newer one.
     this.#cancelFileSave('replaced', 'Background saving cancelled: a foreground save replaces it');
-    const files = this.#saveFiles();
     const { keepCache = false, unlogged = false, interrupt } = options;
-    const aof = this.#deps.beginSave();
-    const fileOptions = { ...this.#fileOptions({ keepCache, unlogged }), header: aof.header, interrupt };
-    const endTemporary = this.#createTemporary(files);
+    const save = this.#beginFileSave(unlogged);
+    const { aof, header, place, temporaryPath } = save;
+    const fileOptions = { ...this.#fileOptions({ keepCache, unlogged }), header, interrupt };
     const failure =
-      (this.lock.isHeldByAnother ? LOCKED : native.rdb.saveNow(files.temporaryPath, fileOptions)) ??
-      runNow(directory.installSnapshot(files.place, files.temporaryPath, aof.syncNow()));
-    endTemporary(failure === null);
+      (save.isLocked ? native.rdb.saveNow(temporaryPath, fileOptions) : LOCKED) ??
+      runNow(directory.installSnapshot(place, temporaryPath, aof.syncNow()));
+    save.end(failure === null ? 'done' : 'failed');
     if (failure !== null) {
-      this.#logFailure(failure, files);
+      this.#logFailure(failure, save);
       return false;
     }
+    this.#saved(Number.MAX_SAFE_INTEGER);
+    this.#step({ type: 'saved-in-foreground' });
+    return true;
+  }
+
+  /** `changes`: those that the file has. */
+  #saved(changes: number): void {
     this.#deps.log.notice('DB saved on disk');
-    native.rdb.markSaved(Number.MAX_SAFE_INTEGER);
+    this.#deps.native.rdb.markSaved(changes);
     this.#replaced = false;
     this.#replayed = 0;
     this.#predatesSync = false;
     this.#lastSave = saveTime();
-    this.#step({ type: 'saved-in-foreground' });
-    return true;
   }
 
   /** SAVE */
@@ -195,6 +219,9 @@ export class Rdb {
   request(schedule: boolean): ReplyEffect {
     const { native, rewriting } = this.#deps;
     const inTransaction = native.aof.state().nested;
+    // The client could not know of this save, and expects one that has its latest writes.
+    if (this.#running?.target === 'journal')
+      this.#cancelFileSave('replaced', "The journal's background save is cancelled: BGSAVE replaces it");
     return this.#reply({ type: 'request', schedule, rewriting: rewriting(), inTransaction });
   }
 
@@ -203,6 +230,12 @@ export class Rdb {
     const { native, rewriting } = this.#deps;
     if (this.saving || rewriting() || native.aof.state().nested) return 'busy';
     return this.#startFileSave(false)?.job ?? 'failed';
+  }
+
+  /** Starts a background save whose failure stops no writes. Null: it failed to start, and the log says why. */
+  startForJournal(): SnapshotJob | null {
+    this.#deps.log.notice('The journal needs a new snapshot. Saving...');
+    return this.#startFileSave(false, 'journal')?.job ?? null;
   }
 
   /** BGSAVE CANCEL */
@@ -312,19 +345,24 @@ export class Rdb {
     this.#replaced = true;
     this.#predatesSync = true;
     this.#cancelFileSave('replaced', 'Background saving cancelled: a full sync replaces the data');
+    this.#deps.journal.pause('full-sync');
   }
 
   /** Renames a completely received file to `dbfilename`. Returns null, or the message for the log. */
   installReceived(temporaryPath: Buffer): string | null {
     this.cancelForFullSync();
-    const { config, directory } = this.#deps;
+    const { config, directory, journal } = this.#deps;
     const { snapshots } = directory;
     createLike(temporaryPath, this.path)(temporaryPath);
-    const failure = this.lock.isHeldByAnother
-      ? LOCKED
-      : runNow(directory.installSnapshot(placeOf(config), temporaryPath.toString('latin1'), 'off'));
+    using lock = this.lock.take();
+    journal.beforeReplace();
+    const failure =
+      lock === null
+        ? LOCKED
+        : runNow(directory.installSnapshot(placeOf(config), temporaryPath.toString('latin1'), 'off'));
     if (directory.snapshots !== snapshots) this.#received = this.#file;
     if (failure === null) {
+      journal.superseded(this.#file.path);
       this.#predatesSync = false;
       return null;
     }
@@ -350,36 +388,34 @@ export class Rdb {
     }
   }
 
-  #startFileSave(forReplicas: boolean): { job: SnapshotJob; path: string } | null {
-    const { log, native, jobs } = this.#deps;
-    const files = this.#saveFiles();
+  #startFileSave(
+    forReplicas: boolean,
+    target: SaveTarget = 'disk',
+  ): { job: SnapshotJob; path: string } | null {
+    const { log, jobs } = this.#deps;
     const changes = this.#unsaved;
     this.#saves++;
-    const aof = this.#deps.beginSave();
-    const fileOptions = { ...this.#fileOptions({ keepCache: forReplicas, forReplicas }), header: aof.header };
-    const endTemporary = this.#createTemporary(files);
-    const job = this.lock.isHeldByAnother
-      ? LOCKED
-      : jobs.startFile(files.temporaryPath, fileOptions, this.#installation(files, aof));
+    const save = this.#beginFileSave(false);
+    const fileOptions = {
+      ...this.#fileOptions({ keepCache: forReplicas, forReplicas }),
+      header: save.header,
+    };
+    const job = save.isLocked
+      ? jobs.startFile(save.temporaryPath, fileOptions, this.#installation(save))
+      : LOCKED;
     if ('operation' in job) {
-      endTemporary(false);
-      this.#logFailure(job, files);
-      this.#step({ type: 'not-started', now: monotonicSeconds() });
+      save.end('failed');
+      this.#logFailure(job, save);
+      if (target === 'disk') this.#step({ type: 'not-started', now: monotonicSeconds() });
       return null;
     }
     job.onEnd((outcome) => {
-      endTemporary(outcome.kind === 'done');
+      save.end(outcome.kind);
       switch (outcome.kind) {
         case 'done':
-          log.notice('DB saved on disk');
-          native.rdb.markSaved(changes);
-          this.#replaced = false;
-          this.#replayed = 0;
-          this.#predatesSync = false;
-          this.#lastSave = saveTime();
-          return;
+          return this.#saved(changes);
         case 'failed':
-          return this.#logFailure(outcome.failure, files);
+          return this.#logFailure(outcome.failure, save);
         case 'cancelled':
           return;
         default:
@@ -387,11 +423,11 @@ export class Rdb {
       }
     });
     log.notice('Background saving started');
-    this.#track(job, 'disk');
-    return { job, path: files.path };
+    this.#track(job, target);
+    return { job, path: save.path };
   }
 
-  #installation({ place, temporaryPath }: SaveFiles, aof: AofAtSave): Install {
+  #installation({ aof, place, temporaryPath }: FileSave): Install {
     return (done) => {
       let cancelSteps: Cancel | undefined;
       const cancelWait = aof.whenSynced(this.#deps.boundary, (coverage) => {
@@ -420,7 +456,7 @@ export class Rdb {
    * replicas get later changes from the replication log.
    */
   #cancelFileSave(reason: CancelReason, message: string): void {
-    if (this.#running?.target !== 'disk') return;
+    if (this.#running === null || this.#running.target === 'sockets') return;
     this.#deps.log.warning(message);
     this.#running.job.cancel(reason);
   }
@@ -444,19 +480,35 @@ export class Rdb {
   #saveFiles(): SaveFiles {
     const { config } = this.#deps;
     const { name, path } = this.#file;
-    const temporaryName = `temp-${tempTagFor(config.directory, name, 'dump.rdb')}.rdb`;
+    const tag = tempTagFor(config.directory, name, 'dump.rdb');
+    let temporaryName = `temp-${tag}.rdb`;
+    // The rename of a cancelled save must not take the file of the next one.
+    for (let n = 1; isBeingRenamed(toPath(this.#path(temporaryName))); n++)
+      temporaryName = `temp-${String(n).padStart(10, '0')}.${tag}.rdb`;
     return { place: placeOf(config), path, temporaryName, temporaryPath: this.#path(temporaryName) };
   }
 
-  /** Returns the step that follows the save. */
-  #createTemporary({ path, temporaryPath }: SaveFiles): (isInstalled: boolean) => void {
-    const keepMode = createLike(toPath(temporaryPath), toPath(path));
-    const release = holdTemporaryFile(toPath(temporaryPath));
-    return (isInstalled) => {
-      if (isInstalled) keepMode(toPath(path));
-      else this.removeFile(temporaryPath);
+  /** The snapshot must begin before the next write. */
+  #beginFileSave(isFlushing: boolean): FileSave {
+    const { beginSave, directory } = this.#deps;
+    const files = this.#saveFiles();
+    const [path, temporaryPath] = [toPath(files.path), toPath(files.temporaryPath)];
+    const lock = this.lock.take();
+    const { snapshots } = directory;
+    const aof = beginSave();
+    const journal = this.#deps.journal.beginSave(isFlushing);
+    const keepMode = createLike(temporaryPath, path);
+    const release = holdTemporaryFile(temporaryPath);
+    const end = (outcome: SnapshotOutcome['kind']): void => {
+      const isRenamed = directory.snapshots !== snapshots;
+      if (isRenamed) keepMode(path);
+      else this.removeFile(files.temporaryPath);
       release();
+      journal.end(outcome === 'done' ? 'durable' : isRenamed ? 'renamed' : outcome);
+      lock?.[Symbol.dispose]();
     };
+    const header = [...aof.header, ...journalFields(journal.position)];
+    return { ...files, aof, header, isLocked: lock !== null, end };
   }
 
   #fileOptions({ keepCache = false, forReplicas = false, unlogged = false }): SaveFileOptions {

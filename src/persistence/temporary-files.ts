@@ -4,9 +4,9 @@
  * A server keeps each temporary file open until it has renamed or removed it, so one that no process has open is abandoned.
  * The kernel knows that also of processes in other containers, of which the pid in the file's name says nothing.
  */
-import { close, constants, openSync } from 'node:fs';
+import { close, closeSync, constants, fstatSync, openSync } from 'node:fs';
 import { toPath, toUtf8 } from '../base/bytes.js';
-import { errorCode, strerror } from '../base/errno.js';
+import { errorCode, ifAccessible, strerror } from '../base/errno.js';
 import type { Log } from '../base/log.js';
 import { NEW_FILE_MODE } from '../base/text-file.js';
 import type { Config } from '../config/config.js';
@@ -14,7 +14,7 @@ import { joinPath } from '../config/directory.js';
 import { openAddon } from '../native/addon.js';
 import { placeOf, recordName } from './choice/facts.js';
 import { namesIn } from './file-contents.js';
-import { removeFile } from './replace-file.js';
+import { removeFile } from './remove-file.js';
 
 /** A result of tempTagFor(): a pid, that of an embedded server or a container's hash, then perhaps the target's hash. */
 const TAG = '(\\d{1,7}|(\\d{1,7}-)?[0-9a-f]{8})(-[0-9a-f]{12})?';
@@ -36,7 +36,9 @@ export function holdTemporaryFile(path: Buffer): () => void {
     // The writer reports why the file cannot be opened.
   }
   return () => {
-    if (fd >= 0) close(fd, () => {});
+    // A file that has got its final name must be closed before it is replaced in turn. Closing any other frees its blocks.
+    if (fd >= 0 && ifAccessible(() => fstatSync(fd).nlink)) ifAccessible(() => closeSync(fd));
+    else if (fd >= 0) close(fd, () => {});
     fd = -1;
   };
 }

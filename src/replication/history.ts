@@ -24,7 +24,7 @@ export interface Past {
 }
 
 export class History {
-  #id = newId();
+  #currentId = '';
   #secondId = NO_ID;
   #secondOffset = -1;
   /** The histories before the second one. */
@@ -37,6 +37,17 @@ export class History {
   constructor(native: NativeServer, log: Log) {
     this.#native = native;
     this.#log = log;
+    this.#id = newId();
+  }
+
+  get #id(): string {
+    return this.#currentId;
+  }
+
+  /** The journal records it with each batch. */
+  set #id(id: string) {
+    this.#currentId = id;
+    this.#native.journal.setReplicationId(id);
   }
 
   /** 40 hexadecimal digits. */

@@ -8,7 +8,7 @@ import type { AppendOnlyFile } from '../persistence/aof.js';
 import { unixTime } from '../persistence/effects.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { RdbLoaded } from '../persistence/rdb-loader.js';
-import { removeFile } from '../persistence/replace-file.js';
+import { removeFile } from '../persistence/remove-file.js';
 import { holdTemporaryFile } from '../persistence/temporary-files.js';
 import type { LinkDependencies, PrimaryLinks } from './primary-links.js';
 import { findRefusal, hasUnusualMagic, withoutKeyName } from './received-file.js';

@@ -105,7 +105,7 @@ export class Replication {
       rewriting,
       following: () => this.following,
       isDurable: () => this.durable.enabled,
-      streamDb: () => this.#streamDb,
+      streamDb: () => this.streamDb,
     });
     this.replicaSide = new ReplicaSide({
       boundary: deps.boundary,
@@ -162,13 +162,14 @@ export class Replication {
     if (!this.#startsAsReplica) this.history.recordDuringLoad();
   }
 
-  /** Called after the load at start-up: restores the file's replication position, if it has one. */
-  restored(ofAof?: ReplicationFields): void {
-    const { replicationId, replicationOffset, streamDb } = ofAof ?? this.#deps.native.rdb.loading();
+  /** Called after the load at start-up: restores the RDB file's replication position, or that of the commands after it. */
+  restored(ofCommands?: ReplicationFields): void {
+    const { replicationId, replicationOffset, streamDb } = ofCommands ?? this.#deps.native.rdb.loading();
     const known = replicationId !== '' && replicationOffset >= 0;
     if (this.#startsAsReplica) {
       if (known) this.replicaSide.restored(replicationId, replicationOffset, streamDb);
-      this.#loadedSyncFile = known && ofAof === undefined && this.#deps.config.value('save').length === 0;
+      this.#loadedSyncFile =
+        known && ofCommands === undefined && this.#deps.config.value('save').length === 0;
     } else if (known) {
       this.history.continueFromFile(replicationId, replicationOffset);
     } else {
@@ -184,10 +185,11 @@ export class Replication {
     // Data that lacks a write of the primary gets an ID that no primary knows, so that a restart leads to a
     // full sync.
     const replicationId = failedCommands > 0 ? randomBytes(20).toString('hex') : this.history.id;
-    return { replicationId, replicationOffset: offset, streamDb: this.#streamDb };
+    return { replicationId, replicationOffset: offset, streamDb: this.streamDb };
   }
 
-  get #streamDb(): number {
+  /** The database that the replication log has selected. */
+  get streamDb(): number {
     const { links, replication } = this.#deps.native;
     const disconnected = this.following && links.primary() === undefined;
     return Math.max(0, disconnected ? this.replicaSide.streamDb : replication.state().streamDb);

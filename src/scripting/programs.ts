@@ -42,7 +42,7 @@ export class Programs {
 
   readonly #table: ProgramTable;
 
-  constructor(deps: DebuggingDependencies) {
+  constructor(deps: DebuggingDependencies, hasJournal: () => boolean = () => false) {
     const { native, log } = deps;
     this.retained = new RetainedMemory(native);
     this.execution = new Execution(deps, this.retained);
@@ -50,9 +50,8 @@ export class Programs {
     const calls: ScriptCalls = {
       call: native.scripts.bytesCaller(),
       setResp: (version) => native.scripts.setResp(version),
-      // An AOF that was not asked for must have all that the snapshots have, because a start prefers it.
-      replicateTo: (targets) =>
-        native.scripts.replicateTo(deps.config.presets.has('appendonly') ? targets | TO_AOF : targets),
+      // The journal must have all that a snapshot would have.
+      replicateTo: (targets) => native.scripts.replicateTo(hasJournal() ? targets | TO_AOF : targets),
       log: (level, message) =>
         log.write(LEVELS[level]!, Buffer.from(message.slice(0, MAX_LOG_BYTES), 'latin1')),
       hasRoom: this.execution.hasRoom,

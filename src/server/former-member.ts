@@ -14,6 +14,7 @@ import { joinPath } from '../config/directory.js';
 import { groupFileName } from '../config/group.js';
 import type { NativeServer } from '../native/addon.js';
 import { OTHER_SHARD, USED_STANDALONE } from '../node/durability.js';
+import { lockPathOf } from '../node/nodes-file.js';
 
 const SUFFIX = '.left';
 
@@ -36,7 +37,7 @@ function markIncomplete(config: Config, native: NativeServer, log: Log): void {
         ? line
         : `${line.replace(/ durability \S+/, '')} durability ${USED_STANDALONE}`,
     );
-    if (marked === text || native.cluster.lockFile(path) === 'busy') return;
+    if (marked === text || native.cluster.lockFile(lockPathOf(path)) === 'busy') return;
     const failure = replaceTextFile(path, marked, { temporary: `${path}.tmp` });
     log.warning(
       failure === null
@@ -58,7 +59,7 @@ function endMembership(config: Config, native: NativeServer, log: Log): void {
     const text = readFileSync(toPath(path), 'latin1');
     const isMember = text === '' ? files.length > 1 : text.startsWith('node ');
     // A member that runs in the same directory keeps its files.
-    if (!isMember || native.cluster.lockFile(path) === 'busy') return;
+    if (!isMember || native.cluster.lockFile(lockPathOf(path)) === 'busy') return;
     for (const file of files) renameSync(toPath(file), toPath(file + SUFFIX));
     syncDirectory(toPath(dirname(path)));
     log.warning(

@@ -1,12 +1,16 @@
-/** The load at start-up: chooses a data file, loads it, and opens the AOF. */
+/** The load at start-up: chooses a data file, loads it, and opens the AOF or the journal. */
 import type { ServerContext } from '../handlers/context.js';
 import type { AofSections } from '../persistence/aof-load.js';
-import type { ChosenFile, DataDirectory } from '../persistence/data-directory.js';
+import type { ChosenAof, ChosenFile, DataDirectory } from '../persistence/data-directory.js';
 import { sizeOf } from '../persistence/file-contents.js';
+import { replayJournal, replicationAfter } from '../persistence/journal/replay.js';
+import type { SlotsInFiles } from '../persistence/slots-in-files.js';
+import { newId } from '../replication/history.js';
 
-type Parts = Pick<ServerContext, 'aof' | 'cluster' | 'node' | 'rdb' | 'replication'> & {
+interface Parts extends ServerContext {
   readonly ended: boolean;
-};
+  readonly slots: SlotsInFiles;
+}
 
 /** Locks the AOF first, so that no other server changes the files afterwards. @throws ServerError */
 export function chooseFile({ aof, node }: Parts, directory: DataDirectory): ChosenFile {
@@ -14,31 +18,90 @@ export function chooseFile({ aof, node }: Parts, directory: DataDirectory): Chos
   return directory.choose(node?.dataFiles.vouchedFile ?? null);
 }
 
-/** With `sections`, the AOF stays off after the load. @throws ServerError */
+/** With `sections`, the AOF stays off after the load. @throws ServerError, or any error once the server has ended */
 export async function loadFile(
   server: Parts,
+  directory: DataDirectory,
   chosen: ChosenFile,
   sections: AofSections | undefined,
 ): Promise<void> {
-  const { aof, cluster, node, rdb, replication } = server;
-  const isFromAof = chosen.file === 'aof' && (await aof.start.load(chosen, sections));
-  if (server.ended) return;
-  if (isFromAof) rdb.replayed();
-  if (!isFromAof) {
-    cluster?.configureReplica();
-    replication.restoring();
-    // A file of no bytes, as a bind mount needs it, is no damage to a server that relies on its AOF.
-    const isPlaceholder = aof.start.isRequired && sizeOf(rdb.path.toString('latin1')) === 0;
-    if (!isPlaceholder) await rdb.loader.restore();
-    replication.restored();
-  } else if (chosen.twin?.position && !node?.isControlled) {
-    cluster?.configureReplica();
-    replication.restoring();
-    replication.restored(chosen.twin.position);
-  }
+  const { aof, journal } = server;
+  const needsSnapshot = chosen.file !== 'aof' || !(await loadAof(server, chosen, sections));
+  if (needsSnapshot && !server.ended) await loadSnapshot(server, directory);
+  if (server.node?.isControlled) directory.damage.warnIfSet();
   if (!server.ended && sections === undefined) await aof.start.open();
   if (server.ended) return;
-  node?.loaded();
+  journal.start();
+  if (journal.isOn && !journal.isLive) await saveFirstSnapshot(server);
+  if (server.ended) return;
+  server.node?.loaded();
   // Not earlier, because a node identifies its copy by the files as they were loaded.
-  if (aof.start.isUnchecked && aof.hasBase) aof.request();
+  if (journal.isLive) aof.deleteIfObsolete();
+}
+
+/** For a server that starts empty without looking for files. */
+export function finishLoad({ journal, node }: Parts): void {
+  journal.start();
+  node?.loaded();
+}
+
+/** False: the server is still empty, and the snapshot will do. */
+async function loadAof(
+  server: Parts,
+  chosen: ChosenAof,
+  sections: AofSections | undefined,
+): Promise<boolean> {
+  const { aof, cluster, node, rdb, replication } = server;
+  const outcome = await aof.start.load(chosen, node?.host.hasOtherCopy ?? false, sections);
+  if (outcome !== 'loaded' || server.ended) return outcome === 'set-aside';
+  rdb.replayed();
+  if (chosen.equalSnapshot?.position && !node?.isControlled) {
+    cluster?.configureReplica();
+    replication.restoring();
+    replication.restored(chosen.equalSnapshot.position);
+  }
+  return true;
+}
+
+async function loadSnapshot(server: Parts, directory: DataDirectory): Promise<void> {
+  const { cluster, journal, log, native, programs, rdb, replication, slots } = server;
+  const path = rdb.path.toString('latin1');
+  cluster?.configureReplica();
+  replication.restoring();
+  // A file of no bytes, as a bind mount needs it, is no damage to a server that relies on its AOF.
+  const isPlaceholder = directory.use.expectsAof && sizeOf(path) === 0;
+  const replaying = replayJournal(path, {
+    log,
+    native,
+    slots,
+    loader: rdb.loader,
+    clear: () => {
+      slots.loadBegins();
+      native.aof.clearKeyspace();
+      programs.functions.flush();
+    },
+    checkRunning: () => {
+      if (server.ended) throw new Error('The server has ended.');
+    },
+  });
+  const replay = replaying instanceof Promise ? await replaying : replaying;
+  journal.adopt(replay, isPlaceholder || directory.hasUnretiredAof);
+  const after = replay.kind === 'found' ? replicationAfter(replay.chain) : undefined;
+  if (after === undefined && !isPlaceholder) await rdb.loader.restore();
+  // Without its ID, the offset only ranks the data.
+  replication.restored(after && { ...after, replicationId: after.replicationId || newId() });
+}
+
+/** Clients get -LOADING meanwhile, because the journal could not keep their writes yet. After a failure it stays paused. */
+async function saveFirstSnapshot(server: Parts): Promise<void> {
+  const { native, rdb } = server;
+  if (!native.cluster.hasKeys()) {
+    rdb.save();
+    return;
+  }
+  const job = rdb.startForJournal();
+  if (job === null) return;
+  native.aof.extendLoading(true);
+  await new Promise((resolve) => job.onEnd(resolve));
+  if (!server.ended) native.aof.extendLoading(false);
 }

@@ -32,6 +32,7 @@ import { AppendOnlyFile } from '../persistence/aof.js';
 import type { AofSections } from '../persistence/aof-load.js';
 import { configureAof } from '../persistence/choice/aof-setting.js';
 import { DataDirectory } from '../persistence/data-directory.js';
+import { Journal } from '../persistence/journal/journal.js';
 import { Rdb } from '../persistence/rdb.js';
 import type { SlotsInFiles } from '../persistence/slots-in-files.js';
 import { SnapshotJobs } from '../persistence/snapshot-jobs.js';
@@ -48,7 +49,7 @@ import type { ServerHost } from './host.js';
 import { HostLimits } from './host-limits.js';
 import { endAbandonedImportMode } from './import-mode.js';
 import { closeListeners, openClusterBus, openListeners } from './listen.js';
-import { chooseFile, loadFile } from './load.js';
+import { chooseFile, finishLoad, loadFile } from './load.js';
 import { Loop } from './loop.js';
 import { followConfig, pushIoThreads } from './native-settings.js';
 import { disableJavaScriptOnceOpen } from './open-server.js';
@@ -86,6 +87,7 @@ export class Server implements ServerContext {
   readonly acl: Acl;
   readonly users: SharedUsers;
   readonly aof: AppendOnlyFile;
+  readonly journal: Journal;
   readonly rdb: Rdb;
   readonly replication: Replication;
   readonly programs: Programs;
@@ -96,6 +98,13 @@ export class Server implements ServerContext {
   readonly shutdown: Shutdown;
   /** Resolves when everything is released: to the error that ended the server, or to null after a shutdown. */
   readonly stopped: Promise<Error | null>;
+
+  readonly slots: SlotsInFiles = {
+    fields: (forReplicas) => this.cluster?.slotFields(forReplicas) ?? {},
+    loadBegins: () => this.cluster?.loadBegins(),
+    rdbLoaded: (fromPrimary) => this.cluster?.rdbLoaded(fromPrimary),
+    loadEnded: () => this.cluster?.loadEnded(),
+  };
 
   readonly #host: ServerHost;
   readonly #loop: Loop;
@@ -134,17 +143,12 @@ export class Server implements ServerContext {
     const { native } = this.#loop;
     this.native = native;
     try {
-      this.programs = new Programs({ commands, config, log, native });
+      this.programs = new Programs({ commands, config, log, native }, () => this.journal.isOn);
       this.tls = new Tls(config, log, native);
       this.#snapshots = new SnapshotJobs(native, this.boundary);
-      const slots: SlotsInFiles = {
-        fields: (forReplicas) => this.cluster?.slotFields(forReplicas) ?? {},
-        loadBegins: () => this.cluster?.loadBegins(),
-        rdbLoaded: (fromPrimary) => this.cluster?.rdbLoaded(fromPrimary),
-        loadEnded: () => this.cluster?.loadEnded(),
-      };
-      this.aof = this.#createAof(slots);
-      this.rdb = this.#createRdb(slots);
+      this.aof = this.#createAof(this.slots);
+      this.journal = this.#createJournal();
+      this.rdb = this.#createRdb(this.slots);
       // First, because replication overrides one of the settings.
       followConfig(native, config, log);
       this.#limits = new HostLimits(this);
@@ -197,6 +201,21 @@ export class Server implements ServerContext {
   /** The keyspace is incomplete, so it must not be saved. Also true before loading has begun. */
   get loading(): boolean {
     return this.#state !== 'serving' || this.native.rdb.loading().active;
+  }
+
+  /** In a group or in durable mode. */
+  get #isDurable(): boolean {
+    const { config } = this;
+    return (
+      config.str('failover-group') !== '' ||
+      config.bool('durable-replication') ||
+      this.node?.isControlled === true
+    );
+  }
+
+  /** The data are partly loaded, or a script is partly executed. */
+  get #isDatasetInconsistent(): boolean {
+    return this.loading || this.programs.execution.running !== null;
   }
 
   get serving(): boolean {
@@ -278,8 +297,8 @@ export class Server implements ServerContext {
     log.notice('Server initialized');
     const chosen = skipLoad ? null : chooseFile(this, this.#directory);
     if (node === null) disownData(config, this.native, log);
-    if (chosen === null) node?.loaded();
-    else await loadFile(this, chosen, aofSections);
+    if (chosen === null) finishLoad(this);
+    else await loadFile(this, this.#directory, chosen, aofSections);
     if (this.ended) return;
     // Delete the keys that expired while the server was down, before the first client can turn active expiry off.
     this.#loop.tick();
@@ -328,9 +347,11 @@ export class Server implements ServerContext {
     releases.add(released);
     this.#resolveStopped(released.then(() => error));
     this.native.reactor.halt();
+    if (this.programs.execution.running !== null) this.#abandonScript();
+    // Before the lock is released, because only its holder may write the journal.
+    this.boundary.run('the shutdown', 'continue', () => this.journal.close());
     this.rdb.lock.release();
     this.native.reactor.releasePort();
-    if (this.programs.execution.running !== null) this.#abandonScript();
     if (error !== null) this.node?.close();
   }
 
@@ -368,6 +389,7 @@ export class Server implements ServerContext {
     saved: ({ save }) => this.#snapshots.onSaved(save),
     'save-failed': ({ save, operation, error }) => this.#snapshots.onSaveFailed(save, { operation, error }),
     flushall: () => this.rdb.flushed(),
+    journal: () => this.journal.onReport(),
     'acl-denied': (refusal) => this.acl.refused(refusal),
     'aof-failed': () => this.#fail('ERR_KVASIR_FATAL', 'The append-only file cannot be written.'),
     panic: () => this.#fail('ERR_KVASIR_FATAL', 'A propagated command cannot be applied.'),
@@ -376,6 +398,8 @@ export class Server implements ServerContext {
     'script-shutdown': ({ client }) => {
       if (this.ended) return;
       this.shutdown.abort();
+      // The operator has no other way to end the script, so NOSAVE says nothing about the earlier writes.
+      this.journal.close();
       this.shutdown.request(new Set(['nosave', 'now', 'force']), this.native.reactor.describeClient(client));
     },
     link: ({ link, status, text }) => {
@@ -419,6 +443,7 @@ export class Server implements ServerContext {
       case 'saved':
       case 'save-failed':
       case 'flushall':
+      case 'journal':
       case 'replica-ack':
       case 'replica-copy':
       case 'replica-gone':
@@ -442,6 +467,8 @@ export class Server implements ServerContext {
     boundary.run('the RDB cron', 'continue', () => this.rdb.tick(changes));
     const replicating =
       boundary.run('the replication cron', 'continue', () => this.replication.tick()) ?? true;
+    // After the other reasons for a snapshot, which must not wait behind one save of the journal after another.
+    boundary.run('the journal cron', 'continue', () => this.journal.tick());
     // The bus may have new work that it did not cause itself: a migration has begun, or replication has
     // ended.
     this.cluster?.ticker.wakeIfBusy();
@@ -495,14 +522,29 @@ export class Server implements ServerContext {
       native,
       directory: this.#directory,
       saving: () => this.rdb.saving,
-      save: () => this.rdb.request(true),
-      isDatasetInconsistent: () => this.loading || this.programs.execution.running !== null,
+      isDurable: () => this.#isDurable,
+      based: () => this.journal.superseded(this.rdb.path.toString('latin1')),
+      isDatasetInconsistent: () => this.#isDatasetInconsistent,
       rewrite: (path, format) => this.rdb.rewriteBase(path, format === 'aof'),
       rewriteNow: (path, format) => this.rdb.writeBase(path, format === 'aof'),
       loadRdb: (path, now, mayFail) => this.rdb.loader.loadBase(path, now, mayFail),
       emptied: () => this.programs.functions.flush(),
       slots,
       fatal: () => this.#fail('ERR_KVASIR_FATAL', 'The append-only file cannot be opened.'),
+    });
+  }
+
+  #createJournal(): Journal {
+    const { config, log, native } = this;
+    return new Journal({
+      config,
+      log,
+      native,
+      isDurable: () => this.#isDurable,
+      holdsLock: (snapshot) => this.rdb.lock.holds(snapshot),
+      streamDb: () => this.replication.streamDb,
+      maySave: () => !this.#isDatasetInconsistent && !this.rdb.saving && !this.aof.rewriting,
+      save: () => this.rdb.startForJournal(),
     });
   }
 
@@ -517,6 +559,7 @@ export class Server implements ServerContext {
       rewriting: () => this.aof.rewriting,
       directory: this.#directory,
       beginSave: () => this.aof.beginSave(),
+      journal: this.journal,
       history: () => {
         const own = () =>
           this.cluster === null ? this.replication.fields() : this.cluster.dataFiles.filePosition();
@@ -555,7 +598,11 @@ export class Server implements ServerContext {
         this.node?.dataFiles.discardsData(id);
         this.node?.host.snapshotArriving(id, offset);
       },
-      snapshotLoaded: ({ id, offset }) => this.node?.host.snapshotLoaded(id, offset),
+      snapshotLoaded: ({ id, offset }) => {
+        this.node?.host.snapshotLoaded(id, offset);
+        this.#directory.damage.clear();
+        this.journal.synced(!rdb.predatesSync);
+      },
       linkChanged: () => this.#replicationChanged(),
       clusterStatus: () => this.node?.durableStatus ?? null,
       isControlled: () => this.node?.isControlled ?? false,
@@ -591,6 +638,7 @@ export class Server implements ServerContext {
       replication,
       users: this.users,
       ...loginsOf(this.acl),
+      journal: this.journal,
       port: () => this.port,
       tls: () => this.tls.peer,
       fatal: () => this.#fail('ERR_KVASIR_FATAL', 'The cluster configuration file cannot be written.'),
@@ -649,16 +697,13 @@ export class Server implements ServerContext {
           this.group?.beforeFinalSave();
           return null;
         },
-        (flags) => {
-          // An empty AOF that nobody has asked for must not hide the snapshot.
-          if (this.rdb.hasOnlyCopy && this.aof.isByDefault && this.aof.stats.enabled) this.aof.delete();
-          return this.aof.finalSync(flags);
-        },
+        (flags) => this.aof.finalSync(flags),
         (flags, report) => this.rdb.finalSave(flags, report, host.finalSaveInterrupt?.()),
       ],
       onRequested: () => host.onShutdownRequested?.(),
       onStatus: (status) => host.onShutdownStatus?.(status),
       commit: (flags) => {
+        this.journal.shutDown(flags.has('nosave') && !this.#isDatasetInconsistent);
         if (!flags.has('nosave')) this.backup.recordLastState();
         this.boundary.watch('the backup', 'continue', this.backup.stop(true));
         this.cluster?.leave(flags.has('failover'));

@@ -25,6 +25,8 @@ export interface ReplicationPlane {
   /** As a replica, we have failed to apply a write. */
   hasDiverged(): boolean;
   canWriteFiles(): boolean;
+  /** The node has started empty in place of damaged files. Elections treat it as a node that is down. */
+  awaitsCopy?(): boolean;
   /** The AOF's fsyncs in the background, and the duration of its last one on the serving thread. Null without an AOF. */
   aofSyncs(): { readonly pendingSyncs: number; readonly blockingSyncUs: number } | null;
 

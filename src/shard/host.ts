@@ -37,6 +37,8 @@ export interface HostedNode {
   readonly shard: string;
   /** The shard and term in which it replicates. */
   readonly following: Omit<Lineage, 'since'> | null;
+  /** By the state, another node of its shard has every committed write. */
+  readonly hasOtherCopy: boolean;
   /** Writes the controller's file anew. Returns false on failure. */
   rewriteFile(): boolean;
   /** Another server may use the files from now on. */
@@ -216,6 +218,11 @@ export class ShardHost {
   }
 
   // ------------------------------------------------------------------ the data files
+
+  /** See HostedNode. */
+  get hasOtherCopy(): boolean {
+    return this.plane.node()?.hasOtherCopy ?? false;
+  }
 
   /** Called after the load at start-up. `wasMember`: the node has lost the controller's file, and will fetch the state again. */
   loaded(verdict: Verdict, wasMember = false): void {

@@ -28,7 +28,7 @@ const SHORT_FILES: Record<string, string[]> = {
   'test/integration/group/': ['finding'],
   'test/integration/http/': ['http-api', 'http-metrics'],
   'test/integration/memory/': ['maxmemory'],
-  'test/integration/persistence/': ['aof', 'bgsave', 'dump', 'release-files'],
+  'test/integration/persistence/': ['aof', 'bgsave', 'dump', 'journal', 'release-files'],
   'test/integration/replication/': ['replication'],
   'test/integration/search/': [
     'aggregate',

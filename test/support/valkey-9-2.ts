@@ -55,7 +55,7 @@ const NEW_INFO_LINE =
 
 /** Fields that only Kvasir has. */
 const OWN_INFO_LINE =
-  /^(kvasir_version|io_threads|mem_js_heap|mem_snapshots|snapshot_\w+_bytes|snapshots_given_up|rdb_saves_consecutive_given_up|hash_names_saved_bytes|postponed_for_\w+|dropped_waiting_clients|durable_replication):.*\r\n/gm;
+  /^(kvasir_version|io_threads|mem_js_heap|mem_snapshots|snapshot_\w+_bytes|snapshots_given_up|rdb_saves_consecutive_given_up|hash_names_saved_bytes|postponed_for_\w+|dropped_waiting_clients|journal_\w+|durable_replication):.*\r\n/gm;
 
 export const withoutNewInfo = (info: string): string =>
   info.replace(NEW_INFO_LINE, '').replace(OWN_INFO_LINE, '');

@@ -49,6 +49,7 @@ const ALLOWED: Record<string, string> = {
   'definitions.ts': 'version of the search indexes in a cluster',
   'restore.ts': "date of the record of a restore's files",
   'data-directory.ts': 'date of the record',
+  'journal.ts': "order of a journal's segments",
   'unloaded-files.ts': 'folder name',
   'effects.ts': 'definition',
   'process_clock.h': 'definition',

@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "base/system/clock.h"
+#include "commands/memory_room.h"
 #include "generated.h"
 #include "keyspace/keyspace_loader.h"
 #include "types/json/document.h"
@@ -80,6 +81,8 @@ void AofBinding::discard() { engine.aof.discard(); }
 
 void AofBinding::clear_keyspace() { KeyspaceLoader(core.keyspace).clear(false); }
 
+void AofBinding::set_saving(bool is_saving) { engine.aof.saving = engine.journal.saving = is_saving; }
+
 void AofBinding::set_loading(bool loading, uint64_t total_bytes) {
   if (loading) {
     engine.loading.announce(total_bytes);
@@ -127,9 +130,11 @@ std::string AofBinding::digest_documents() {
   return {all.begin(), all.end()};
 }
 
-void AofBinding::begin_load(int fd, uint64_t offset) {
+void AofBinding::begin_load(int fd, const AofPart& part) {
   kept.aof_loader.reset();
-  kept.aof_loader = std::make_unique<AofLoader>(&engine, fd, offset);
+  const AofReader::Options options{.end = part.end.value_or(UINT64_MAX),
+                                   .verifies = !part.is_excerpt.value_or(false)};
+  kept.aof_loader = std::make_unique<AofLoader>(&engine, fd, part.begin, options);
 }
 
 AofLoadStep AofBinding::continue_load(uint64_t budget_us) {
@@ -144,6 +149,8 @@ AofLoadStep AofBinding::continue_load(uint64_t budget_us) {
                    .in_transaction = loader.in_transaction(),
                    .error = loader.error(),
                    .command_failed = core.counters.unexpected_errors != errors,
+                   .writes = loader.writes(),
+                   .memory_at_limit = spare_memory(core) == 0 ? used_memory() : 0,
                    .selects = loader.selects(),
                    .selects_before_guess = loader.selects_before_guess()};
   if (loader.replication_offset() >= 0 && !engine.aof.active())

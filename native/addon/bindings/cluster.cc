@@ -145,6 +145,4 @@ void ClusterBinding::propagate(const std::vector<std::string>& argv) {
 
 std::string ClusterBinding::lock_file(const std::string& path) { return kept.cluster_lock.take(path); }
 
-std::string ClusterBinding::lock_companion(const std::string& path) { return kept.companion_lock.take(path); }
-
 }  // namespace kvasir::js

@@ -56,7 +56,7 @@ struct BindingState {
   int64_t aof_loaded_offset = -1;
   AofWriter::Position aof_sync_goal;
   std::unique_ptr<Rehearsal> dry_run;  // while a debugged script's changes are to be undone
-  FileLock cluster_lock, companion_lock;
+  FileLock cluster_lock;
   AofLock aof_lock;
   AofLock rdb_lock;
   ReservedPort reserved_port;

@@ -10,6 +10,8 @@
 #include "base/system/file_size.h"
 #include "generated.h"
 #include "persist/aof/aof_lock.h"
+#include "persist/aof/aof_reader.h"
+#include "persist/journal/batch_format.h"
 
 namespace kvasir::js {
 
@@ -86,6 +88,33 @@ std::vector<HeaderField> FilesBinding::read_rdb_header(const std::string& path) 
     header.push_back({.name = std::move(field.name), .value = std::move(field.value)});
   ::close(fd);
   return header;
+}
+
+std::variant<SegmentFindings, int> FilesBinding::scan_segment(const std::string& path, const std::string& id,
+                                                              uint64_t begin, uint64_t budget) {
+  const int fd = ::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+  if (fd < 0) return -errno;
+  const std::expected<SegmentScan, int> scan = kvasir::scan_segment(fd, segment_seed(id), begin, budget);
+  ::close(fd);
+  if (!scan) return -scan.error();
+  const BatchPosition position = scan->position.value_or(BatchPosition{.id = {}, .offset = -1});
+  return SegmentFindings{.status = scan->status,
+                         .end = scan->end,
+                         .replication_id = position.id,
+                         .replication_offset = position.offset,
+                         .stream_db = position.db};
+}
+
+Number FilesBinding::find_aof_damage(const std::string& path, uint64_t begin) {
+  const int fd = ::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+  if (fd < 0) return -1;
+  AofReader reader(fd, begin);
+  for (std::vector<Slice> argv;; argv.clear()) {
+    const AofReader::Next next = reader.next(&argv);
+    if (next == AofReader::Next::kDamaged) return reader.offset();
+    if (next == AofReader::Next::kBadFormat) return -1;
+    if (next == AofReader::Next::kMore && reader.refill() != AofReader::Refill::kMore) return -1;
+  }
 }
 
 std::optional<RdbFindings> FilesBinding::check_rdb(const std::string& path, bool profiled) {

@@ -108,6 +108,15 @@ Napi::Value to_js(Napi::Env env, const AclDeniedEvent& value) {
 }
 
 template <>
+Napi::Value to_js(Napi::Env env, const JournalEvent& value) {
+  return make_object(env, "("
+  ") => ({"
+    "'type': 'journal',"
+  "})", {
+  });
+}
+
+template <>
 Napi::Value to_js(Napi::Env env, const AofFailedEvent& value) {
   return make_object(env, "("
   ") => ({"
@@ -500,12 +509,22 @@ ModuleDialect from_js(const Napi::Value& value) {
 }
 
 template <>
+AofPart from_js(const Napi::Value& value) {
+  return {
+    get_property<uint64_t>(value, "begin"),
+    get_property<std::optional<uint64_t>>(value, "end"),
+    get_property<std::optional<bool>>(value, "isExcerpt"),
+  };
+}
+
+template <>
 Napi::Value to_js(Napi::Env env, const AofLoader::Status& value) {
   switch (value) {
     case AofLoader::Status::kMore: return latin1(env, "more");
     case AofLoader::Status::kDone: return latin1(env, "done");
     case AofLoader::Status::kTorn: return latin1(env, "torn");
     case AofLoader::Status::kBadFormat: return latin1(env, "bad-format");
+    case AofLoader::Status::kDamaged: return latin1(env, "damaged");
     case AofLoader::Status::kReadError: return latin1(env, "read-error");
     case AofLoader::Status::kBadCommand: return latin1(env, "bad-command");
   }
@@ -521,6 +540,8 @@ Napi::Value to_js(Napi::Env env, const AofLoadStep& value) {
     "_in_transaction,"
     "_error,"
     "_command_failed,"
+    "_writes,"
+    "_memory_at_limit,"
     "_selects,"
     "_selects_before_guess,"
   ") => ({"
@@ -530,6 +551,8 @@ Napi::Value to_js(Napi::Env env, const AofLoadStep& value) {
     "'inTransaction': _in_transaction,"
     "'error': _error,"
     "'commandFailed': _command_failed,"
+    "'writes': _writes,"
+    "'memoryAtLimit': _memory_at_limit,"
     "'selects': _selects,"
     "'selectsBeforeGuess': _selects_before_guess,"
   "})", {
@@ -539,6 +562,8 @@ Napi::Value to_js(Napi::Env env, const AofLoadStep& value) {
     field_to_js(env, value.in_transaction),
     field_to_js(env, value.error),
     field_to_js(env, value.command_failed),
+    field_to_js(env, value.writes),
+    field_to_js(env, value.memory_at_limit),
     field_to_js(env, value.selects),
     field_to_js(env, value.selects_before_guess),
   });
@@ -649,6 +674,55 @@ Napi::Value to_js(Napi::Env env, const CommitStats& value) {
     field_to_js(env, value.wait_us),
     field_to_js(env, value.recent_wait_us),
     field_to_js(env, value.abandoned),
+  });
+}
+
+template <>
+SegmentOptions from_js(const Napi::Value& value) {
+  return {
+    get_property<std::string>(value, "directory"),
+    get_property<std::string>(value, "name"),
+    get_property<std::string>(value, "id"),
+    get_property<std::string>(value, "header"),
+    get_property<uint64_t>(value, "owner"),
+    get_property<uint64_t>(value, "group"),
+    get_property<int>(value, "mode"),
+    get_property<int>(value, "streamDb"),
+  };
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const JournalWriter::Failure& value) {
+  switch (value) {
+    case JournalWriter::Failure::kNone: return latin1(env, "none");
+    case JournalWriter::Failure::kWrite: return latin1(env, "write");
+    case JournalWriter::Failure::kSync: return latin1(env, "sync");
+    case JournalWriter::Failure::kSlow: return latin1(env, "slow");
+    case JournalWriter::Failure::kDeleted: return latin1(env, "deleted");
+  }
+  throw Napi::TypeError::New(env, "invalid JournalFailure");
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const JournalWriterState& value) {
+  return make_object(env, "("
+    "_is_active,"
+    "_failure,"
+    "_error,"
+    "_size,"
+    "_unwritten,"
+  ") => ({"
+    "'isActive': _is_active,"
+    "'failure': _failure,"
+    "'error': _error,"
+    "'size': _size,"
+    "'unwritten': _unwritten,"
+  "})", {
+    field_to_js(env, value.is_active),
+    field_to_js(env, value.failure),
+    field_to_js(env, value.error),
+    field_to_js(env, value.size),
+    field_to_js(env, value.unwritten),
   });
 }
 
@@ -1536,6 +1610,40 @@ Napi::Value to_js(Napi::Env env, const HeaderField& value) {
 }
 
 template <>
+Napi::Value to_js(Napi::Env env, const SegmentScan::End& value) {
+  switch (value) {
+    case SegmentScan::End::kMore: return latin1(env, "more");
+    case SegmentScan::End::kWhole: return latin1(env, "whole");
+    case SegmentScan::End::kTorn: return latin1(env, "torn");
+    case SegmentScan::End::kDamaged: return latin1(env, "damaged");
+  }
+  throw Napi::TypeError::New(env, "invalid SegmentEnd");
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const SegmentFindings& value) {
+  return make_object(env, "("
+    "_status,"
+    "_end,"
+    "_replication_id,"
+    "_replication_offset,"
+    "_stream_db,"
+  ") => ({"
+    "'status': _status,"
+    "'end': _end,"
+    "'replicationId': _replication_id,"
+    "'replicationOffset': _replication_offset,"
+    "'streamDb': _stream_db,"
+  "})", {
+    field_to_js(env, value.status),
+    field_to_js(env, value.end),
+    field_to_js(env, value.replication_id),
+    field_to_js(env, value.replication_offset),
+    field_to_js(env, value.stream_db),
+  });
+}
+
+template <>
 Napi::Value to_js(Napi::Env env, const RdbCheck::Verdict& value) {
   switch (value) {
     case RdbCheck::Verdict::kSound: return latin1(env, "sound");
@@ -1835,7 +1943,6 @@ constexpr Method<BindingContext> kClusterBinding[] = {
   {"indexDefinitions", invoke_method<&ClusterBinding::index_definitions>},
   {"isQueryAbandoned", invoke_method<&ClusterBinding::is_query_abandoned>},
   {"lockFile", invoke_method<&ClusterBinding::lock_file>},
-  {"lockCompanion", invoke_method<&ClusterBinding::lock_companion>},
 };
 
 constexpr Method<BindingContext> kCommandlogBinding[] = {
@@ -1919,6 +2026,20 @@ constexpr Method<BindingContext> kInfoBinding[] = {
   {"keyspace", invoke_method<&InfoBinding::keyspace>},
   {"databases", invoke_method<&InfoBinding::databases>},
   {"debug", invoke_method<&InfoBinding::debug>},
+};
+
+constexpr Method<BindingContext> kJournalBinding[] = {
+  {"beginSegment", invoke_method<&JournalBinding::begin_segment>},
+  {"endSegment", invoke_method<&JournalBinding::end_segment>},
+  {"stop", invoke_method<&JournalBinding::stop>},
+  {"sync", invoke_method<&JournalBinding::sync>},
+  {"setDeferred", invoke_method<&JournalBinding::set_deferred>},
+  {"markLive", invoke_method<&JournalBinding::mark_live>},
+  {"setReportAt", invoke_method<&JournalBinding::set_report_at>},
+  {"setReplicationId", invoke_method<&JournalBinding::set_replication_id>},
+  {"setOffsetLimit", invoke_method<&JournalBinding::set_offset_limit>},
+  {"setHasLocalLog", invoke_method<&JournalBinding::set_has_local_log>},
+  {"state", invoke_method<&JournalBinding::state>},
 };
 
 constexpr Method<BindingContext> kLatencyBinding[] = {
@@ -2030,7 +2151,6 @@ constexpr Method<BindingContext> kParametersBinding[] = {
   {"availability-zone", invoke_method<&ParametersBinding::availability_zone>},
   {"extended-redis-compatibility", invoke_method<&ParametersBinding::extended_redis_compatibility>},
   {"rdbchecksum", invoke_method<&ParametersBinding::rdbchecksum>},
-  {"appendonly", invoke_method<&ParametersBinding::appendonly>},
   {"no-appendfsync-on-rewrite", invoke_method<&ParametersBinding::no_appendfsync_on_rewrite>},
   {"repl-backlog-size", invoke_method<&ParametersBinding::repl_backlog_size>},
   {"repl-throttling-enabled", invoke_method<&ParametersBinding::repl_throttling_enabled>},
@@ -2270,6 +2390,8 @@ constexpr Method<ModuleContext> kFilesBinding[] = {
   {"copyPosixAcl", invoke_method<&FilesBinding::copy_posix_acl>},
   {"isLocked", invoke_method<&FilesBinding::is_locked>},
   {"readRdbHeader", invoke_method<&FilesBinding::read_rdb_header>},
+  {"scanSegment", invoke_method<&FilesBinding::scan_segment>},
+  {"findAofDamage", invoke_method<&FilesBinding::find_aof_damage>},
   {"checkRdb", invoke_method<&FilesBinding::check_rdb>},
 };
 
@@ -2330,6 +2452,7 @@ std::vector<ServerBinding> server_bindings() {
     {"tier", kTierBinding, false},
     {"compression", kCompressionBinding, false},
     {"info", kInfoBinding, false},
+    {"journal", kJournalBinding, false},
     {"latency", kLatencyBinding, false},
     {"links", kLinksBinding, true},
     {"memory", kMemoryBinding, false},

@@ -56,6 +56,12 @@ struct AofWriterState {
   bool nested;
 };
 
+struct AofPart {
+  uint64_t begin;
+  std::optional<uint64_t> end;
+  std::optional<bool> is_excerpt;
+};
+
 struct AofLoadStep {
   AofLoader::Status status;
   Number offset;
@@ -63,6 +69,8 @@ struct AofLoadStep {
   bool in_transaction;
   std::string error;
   bool command_failed;
+  Number writes;
+  Number memory_at_limit;
   Number selects;
   Number selects_before_guess;
 };
@@ -81,14 +89,14 @@ struct AofBinding : BindingContext {
   void stop();
   void discard();
   void clear_keyspace();
-  void set_saving(bool value) { assign(engine.aof.saving, value); }
+  void set_saving(bool is_saving);
   void set_flush_sleep_us(int64_t value) { assign(engine.aof.flush_sleep_us, value); }
   void set_loading(bool loading, uint64_t total_bytes);
   void extend_loading(bool extended);
   AofWriterState state();
   void assume_dialect(const ModuleDialect& dialect);
   std::string digest_documents();
-  void begin_load(int fd, uint64_t offset);
+  void begin_load(int fd, const AofPart& part);
   AofLoadStep continue_load(uint64_t budget_us);
   Number loaded_offset();
 };
@@ -149,7 +157,6 @@ struct ClusterBinding : BindingContext {
   std::string index_definitions(int db);
   bool is_query_abandoned(uint64_t client_id, int64_t age_ms);
   std::string lock_file(const std::string& path);
-  std::string lock_companion(const std::string& path);
 };
 
 struct CommandlogBinding : BindingContext {
@@ -266,6 +273,39 @@ struct InfoBinding : BindingContext {
   std::string keyspace();
   std::string databases();
   std::string debug();
+};
+
+struct SegmentOptions {
+  std::string directory;
+  std::string name;
+  std::string id;
+  std::string header;
+  uint64_t owner;
+  uint64_t group;
+  int mode;
+  int stream_db;
+};
+
+struct JournalWriterState {
+  bool is_active;
+  JournalWriter::Failure failure;
+  std::string error;
+  Number size;
+  Number unwritten;
+};
+
+struct JournalBinding : BindingContext {
+  void begin_segment(const SegmentOptions& segment);
+  void end_segment(bool is_flushing);
+  void stop();
+  bool sync();
+  void set_deferred(bool is_deferred);
+  void mark_live();
+  void set_report_at(uint64_t size);
+  void set_replication_id(const std::string& id);
+  void set_offset_limit(int64_t offset);
+  void set_has_local_log(bool value) { assign(core.settings.aof_enabled, value); }
+  JournalWriterState state();
 };
 
 struct LatencyBinding : BindingContext {
@@ -483,7 +523,6 @@ struct ParametersBinding : BindingContext {
   void availability_zone(const std::string& value) { assign(core.settings.availability_zone, value); }
   void extended_redis_compatibility(bool value) { assign(core.settings.extended_redis_compat, value); }
   void rdbchecksum(bool value) { assign(core.settings.rdb_checksum, value); }
-  void appendonly(bool value) { assign(core.settings.aof_enabled, value); }
   void no_appendfsync_on_rewrite(bool value) { assign(engine.aof.no_appendfsync_on_rewrite, value); }
   void repl_backlog_size(int64_t value) { assign(core.replication.backlog_size, value); }
   void repl_throttling_enabled(bool value) { assign(engine.throttle.enabled, value); }
@@ -943,6 +982,14 @@ struct BenchmarkBinding : ModuleContext {
   std::optional<LoadOutcome> load_outcome(const Napi::Value& load);
 };
 
+struct SegmentFindings {
+  SegmentScan::End status;
+  Number end;
+  std::string replication_id;
+  Number replication_offset;
+  Number stream_db;
+};
+
 struct RdbProfile {
   Number keys;
   Number expires;
@@ -980,6 +1027,8 @@ struct FilesBinding : ModuleContext {
   bool copy_posix_acl(const std::string& path, int fd);
   bool is_locked(const std::string& directory, const std::string& name);
   std::vector<HeaderField> read_rdb_header(const std::string& path);
+  std::variant<SegmentFindings, int> scan_segment(const std::string& path, const std::string& id, uint64_t begin, uint64_t budget);
+  Number find_aof_damage(const std::string& path, uint64_t begin);
   std::optional<RdbFindings> check_rdb(const std::string& path, bool profiled);
 };
 

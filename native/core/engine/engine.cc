@@ -1,5 +1,7 @@
 #include "engine/engine.h"
 
+#include <algorithm>
+
 #include "engine/cluster/group.h"
 #include "engine/tier/tier.h"
 #include "search/index/catalog.h"
@@ -63,5 +65,26 @@ std::optional<int64_t> Engine::aof_replication_offset() const {
   if (!core.is_replica()) return replication.offset();
   return replication.discarded ? 0 : replication.confirmable(replication.offset());
 }
+
+// Gives the position that a snapshot would have (filePosition() in src/node/data-files.ts).
+void Engine::journal_position(std::optional<BatchPosition>* position) const {
+  const Replication& replication = core.replication;
+  const int64_t offset = replication.offset();
+  const bool has_history = replication.recording() || core.is_replica();
+  // Without a backlog, a cluster's primary still has newer data than its disconnected replicas.
+  if (!has_history && (offset == 0 || !has_topology(core))) return position->reset();
+  BatchPosition& at = *position ? **position : position->emplace();
+  at.offset = std::min(offset, journal.offset_limit);
+  if (has_history && replication.failed_commands == 0 && offset == at.offset) {
+    at.id = journal.replication_id;
+  } else {
+    at.id.clear();
+  }
+  const int db = replication.primary != nullptr ? replication.missing_db.value_or(replication.primary->db)
+                                                : stream.database();
+  if (db >= 0) at.db = db;
+}
+
+void Engine::journal_report() { core.hooks->emit(JournalEvent{}); }
 
 }  // namespace kvasir

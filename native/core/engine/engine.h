@@ -2,7 +2,7 @@
 //
 //   request ──► Dispatcher ──► Admission (may it run?)
 //                   ├────────► handler, in an Execution
-//                   ├────────► Propagator ──► replication log, AOF, slot exports
+//                   ├────────► Propagator ──► replication log, AOF or journal, slot exports
 //                   └────────► Waits (serves the blocked clients)
 //
 // Each part names the others that it calls in its `Parts`, and must not call them while it is constructed.
@@ -24,6 +24,7 @@
 #include "engine/memory/defrag.h"
 #include "engine/memory/eviction.h"
 #include "engine/persistence/background_save.h"
+#include "engine/persistence/disk_log.h"
 #include "engine/persistence/loading.h"
 #include "engine/replication/committer.h"
 #include "engine/replication/held_replies.h"
@@ -43,7 +44,7 @@
 
 namespace kvasir {
 
-class Engine final : public Executor, private AofListener {
+class Engine final : public Executor, private AofListener, private JournalListener {
  public:
   Engine(int databases, bool clustered, Hooks* hooks);
   ~Engine() override;
@@ -56,6 +57,8 @@ class Engine final : public Executor, private AofListener {
   CommandLog commandlog;
   LatencyMonitor latency{&core};
   AofWriter aof{&stream, this};
+  JournalWriter journal{&stream, this};
+  DiskLog disk{&aof, &journal};
   LoadSamples load;
   Loading loading{&core, {load, tier}};
   BackgroundSaves saves{&core, {aof}};
@@ -72,11 +75,11 @@ class Engine final : public Executor, private AofListener {
       &core,
       {admission, client_limits, held, limits, primary_stream, propagator, scripts, stats, tier, waits}};
   CommandStats stats{&core, {commandlog, latency, load, stream}};
-  Propagator propagator{&core, {aof, committer, dispatcher, exports, stats, stream, sweeper}};
-  PrimaryStream primary_stream{&core, {aof, committer, propagator, stream}};
+  Propagator propagator{&core, {aof, committer, disk, dispatcher, exports, stats, stream, sweeper}};
+  PrimaryStream primary_stream{&core, {committer, disk, propagator, stream}};
   Waits waits{&core, {propagator, stats}};
-  HeldReplies held{&core};
-  Committer committer{&core, {aof, held, primary_stream, propagator}};
+  HeldReplies held{&core, &journal};
+  Committer committer{&core, {aof, held, journal, primary_stream, propagator}};
   ClientLimits client_limits{&core, {exports, throttle}};
   Background background{
       &core, {defrag, eviction, exports, latency, limits, loading, saves, sliced, sweeper, tier, waits}};
@@ -104,7 +107,7 @@ class Engine final : public Executor, private AofListener {
  private:
   // Executor
   [[nodiscard]] size_t memory_not_counted() const override { return eviction.not_counted(); }
-  [[nodiscard]] uint64_t aof_inserts() const override { return aof.end().inserts; }
+  [[nodiscard]] uint64_t aof_inserts() const override { return disk.inserts(); }
   [[nodiscard]] bool is_durable(const WaitsForReplicas& what) const override {
     return propagator.is_durable(what);
   }
@@ -124,6 +127,10 @@ class Engine final : public Executor, private AofListener {
   void aof_log(bool warning, const std::string& text) override;
   void aof_latency(const char* event, uint64_t us) override;
   [[nodiscard]] std::optional<int64_t> aof_replication_offset() const override;
+  // JournalListener
+  void journal_position(std::optional<BatchPosition>* position) const override;
+  void journal_written() override { held.release_journaled(); }
+  void journal_report() override;
 };
 
 }  // namespace kvasir

@@ -214,12 +214,13 @@ void Reactor::fill_fsync_group(uint64_t turn_began_us) {
   if (engine_->aof.waiting() > 0) fsync_group_.remember(connections_);
 }
 
-// Hands the executed writes to the AOF and the replicas. Returns false if no reply may be sent.
+// Hands the executed writes to the AOF or the journal, and to the replicas. Returns false if no reply may be
+// sent.
 bool Reactor::commit() {
   Core& core = engine_->core;
   end_batch();
   engine_->commands_done();
-  if (engine_->aof.active() && !persist()) return false;
+  if (engine_->disk.active() && !persist()) return false;
   if (core.commits.enabled) [[unlikely]]
     engine_->committer.run();
   // WAIT and WAITAOF are answered here, so that this turn's ACKs and fsync count.
@@ -239,6 +240,7 @@ void Reactor::end_batch() {
 bool Reactor::persist() {
   Core& core = engine_->core;
   const uint64_t before = mono_us();
+  engine_->journal.flush(before / 1000);
   const bool safe =
       forces_aof_writes_ ? engine_->aof.flush(core.mono_us / 1000, true) : engine_->propagator.persist();
   core.counters.eventloop_persist_us += mono_us() - before;
@@ -337,9 +339,9 @@ void Reactor::serve_while_busy() {
   runner_.run_queued_while_busy();
   reader_.swap_queue(&queued_earlier);
   end_batch();
-  // Writes from earlier in the turn must go to the AOF and the replicas now, because their replies are sent
+  // Writes from earlier in the turn must go to the disk and the replicas now, because their replies are sent
   // too.
-  if (!engine_->aof.active() || persist()) {
+  if (!engine_->disk.active() || persist()) {
     replica_feed_.queue_flushes();
     writer_.send_queued(busy);
     // The arena is rewound below, so the busy client's unsent output must move out of it. Only a monitor gets
@@ -425,7 +427,7 @@ bool Reactor::has_periodic_work() const {
   const AofWriter& aof = engine_->aof;
   return cron_hz_ > kMaxSleepingHz || engine_->core.clients.size() > kMaxSleepingClients ||
          !engine_->background.is_idle() || needs_upkeep(engine_->core.keyspace) ||
-         (aof.active() && (aof.waiting() > 0 || aof.pending_syncs() > 0));
+         (aof.active() && (aof.waiting() > 0 || aof.pending_syncs() > 0)) || engine_->journal.has_work();
 }
 
 void Reactor::update_sleep(uint64_t now_us) {
@@ -469,7 +471,7 @@ void Reactor::run_cron() {
   // The cron may have started background work.
   if (!engine_->background.is_idle()) poller_->wake();
   // Writes the deletions of expired keys and runs a due fsync.
-  if (engine_->aof.active()) persist();
+  if (engine_->disk.active()) persist();
   stats_.count_cron(mono_us() - began);
 }
 

@@ -1,6 +1,6 @@
 // The reactor composes a server's network layer and orders the phases of each turn of the event loop:
 //
-//   receive (RequestReader) -> execute (RequestRunner) -> persist (AOF) -> reply (ReplyWriter)
+//   receive (RequestReader) -> execute (RequestRunner) -> persist (AOF or journal) -> reply (ReplyWriter)
 //
 // When replies pile up, as in a pipeline of large values, the last two phases also run between commands,
 // while the replies are in cache and before their memory grows. The memory for input, arguments and replies
@@ -19,6 +19,7 @@
 #include "net/outbound/outbound_links.h"
 #include "net/replication/primary_share.h"
 #include "net/turn/fsync_group.h"
+#include "net/turn/journal_waker.h"
 #include "net/turn/request_runner.h"
 
 namespace kvasir {
@@ -42,6 +43,8 @@ class Reactor final : private ConnectionHandler {
   // Emits one BatchEndedEvent before the next replies are sent.
   void report_batch_end() { reports_batch_end_ = true; }
 
+  // To be called before the journal takes writes.
+  void watch_journal() { journal_waker_.start(); }
   // To be called once the engine has a tier. Throws std::system_error.
   void start_cold_reads();
 
@@ -158,6 +161,7 @@ class Reactor final : private ConnectionHandler {
   ClientCron client_cron_{{engine_->client_limits, engine_->core}, &connections_, &io_threads_};
   PrimaryShare primary_share_;
   FsyncGroup fsync_group_;
+  JournalWaker journal_waker_{&engine_->journal, poller_};
   std::unique_ptr<ColdReads> cold_reads_;
   bool forces_aof_writes_ = false;
   bool reports_batch_end_ = false;

@@ -36,6 +36,9 @@ struct AclDeniedEvent {
   Slice client_info;
 };
 
+struct JournalEvent {
+};
+
 struct AofFailedEvent {
 };
 
@@ -137,6 +140,7 @@ using EventVariant = std::variant<
   SaveFailedEvent,
   FlushallEvent,
   AclDeniedEvent,
+  JournalEvent,
   AofFailedEvent,
   PanicEvent,
   ScriptBusyEvent,

@@ -1,6 +1,16 @@
 /** `kvasir backup restore`: replays each piece by itself into an RDB file, and installs or imports the result. */
 
-import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  constants,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmdirSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { readManifest } from '../../backup/archive/chain-reader.js';
 import { ALL_SLOTS, firstWholeOf } from '../../backup/archive/manifest.js';
@@ -10,7 +20,7 @@ import { fromUtf8 } from '../../base/bytes.js';
 import { counted } from '../../base/counted.js';
 import { globMatch } from '../../base/glob.js';
 import { subtract } from '../../base/slots.js';
-import { syncDirectory } from '../../base/sync-directory.js';
+import { syncDirectory, syncFile } from '../../base/sync-directory.js';
 import { isWholeDatabase } from '../../base/whole-databases.js';
 import { ToolError } from '../../client/errors.js';
 import { keySlot } from '../../client/key-slot.js';
@@ -19,7 +29,6 @@ import type { DataRecord } from '../../native/import.js';
 import { markOfSnapshot, recordName } from '../../persistence/choice/facts.js';
 import { covers, formatRecord } from '../../persistence/choice/record.js';
 import { unixTime } from '../../persistence/effects.js';
-import { linkOrCopy } from '../../persistence/replace-file.js';
 import type { Policy } from '../../transfer/policy.js';
 import { planRestore } from '../../transfer/restore.js';
 import { isUndoCopy } from '../../transfer/save/shard-copy.js';
@@ -294,7 +303,9 @@ function requireEmpty(dir: string, except = ''): void {
 function installFiles(rdb: string, scratch: string, dir: string, names: FileNames): void {
   const { base } = createAof(scratch, 'rdb', names);
   chmodSync(rdb, 0o600);
-  linkOrCopy(rdb, base);
+  // Not a link, through which a later `cp` to the snapshot would also overwrite the base.
+  copyFileSync(rdb, base, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE);
+  syncFile(Buffer.from(base));
   const record = formatRecord({
     date: unixTime(),
     isImplied: false,

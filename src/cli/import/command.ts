@@ -2,7 +2,9 @@
 
 import { existsSync, statSync } from 'node:fs';
 import type { Command } from 'commander';
+import { fromUtf8 } from '../../base/bytes.js';
 import { ToolError } from '../../client/errors.js';
+import { journalWarning } from '../../persistence/journal/chain.js';
 import { preflight } from '../../transfer/check/preflight.js';
 import { runImport } from '../../transfer/import.js';
 import { Deployment } from '../../transfer/server/deployment.js';
@@ -107,6 +109,8 @@ async function importData(
     reportConfig(file, report);
   }
   if (configOnly) return;
+  const unread = existsSync(from) ? journalWarning(fromUtf8(from)) : null;
+  if (unread !== null) report.warning(unread);
   if (to === undefined) {
     if (!options.check) throw new ToolError('Name a target, or add --check.');
     await useSource(from, options, (source) => preflight(source, null, policy, report));

@@ -5,9 +5,9 @@ const fsyncPolicies = ['everysec', 'always', 'no'] as const;
 
 export const aof = [
   bool('appendonly', false, {
-    description: 'Log every write to the AOF. Unless it is given, a server with save points has an AOF.',
+    description:
+      'Log every write to the AOF, in place of the journal. Unless it is given, a server with save points has an AOF in a group, in durable mode, and with `backup-to` or `appendfsync always`.',
     flags: DENY_LOADING,
-    variable: 'core.settings.aof_enabled',
   }),
   choice('appendfsync', fsyncPolicies, 'everysec', { description: 'When the log is synced to disk.' }),
   text('appenddirname', 'appendonlydir', {

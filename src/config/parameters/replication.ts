@@ -132,8 +132,7 @@ export const replication = [
     variable: 'core.settings.replica_ignore_maxmemory',
   }),
   bool('replica-ignore-disk-write-errors', false, {
-    description:
-      'Keep applying writes that cannot be persisted. A plain server with the default AOF defaults to `yes`.',
+    description: 'Keep applying writes that cannot be persisted.',
   }),
   bool('replica-lazy-flush', true, {
     description: 'Free the old data in the background at a full sync.',

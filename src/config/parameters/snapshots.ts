@@ -1,4 +1,15 @@
-import { bool, choice, IMMUTABLE, INT64_MAX, int, MB, PROTECTED, special, text } from '../parameter.js';
+import {
+  bool,
+  choice,
+  DENY_LOADING,
+  IMMUTABLE,
+  INT64_MAX,
+  int,
+  MB,
+  PROTECTED,
+  special,
+  text,
+} from '../parameter.js';
 import * as s from '../special.js';
 import { fileName } from '../validate.js';
 
@@ -8,6 +19,12 @@ const rdbVersionChecks = ['strict', 'relaxed'] as const;
 export const snapshots = [
   special('save', s.save, {
     description: 'Pairs of seconds and changes; a snapshot starts when both are reached. Empty for none.',
+  }),
+  bool('journal', true, {
+    description:
+      'With save points and without an AOF, keep a journal of the writes since the last snapshot, so that a crash loses none.',
+    origin: 'kvasir',
+    flags: DENY_LOADING,
   }),
   text('dbfilename', 'dump.rdb', {
     description: 'Name of the RDB file.',

@@ -26,6 +26,11 @@ function aofState(info: Fields): VNode | string {
   return formatBytes(Number(info.aof_current_size));
 }
 
+function journalState(info: Fields): VNode | string | false {
+  if (info.journal_status === 'paused') return <Badge tone="warn">paused: {info.journal_pause_cause}</Badge>;
+  return info.journal_status === 'live' && formatBytes(Number(info.journal_size));
+}
+
 function backupFacts(info: Fields): Record<string, VNode | string | false> {
   const { backup_state: state, backup_age_seconds: age, backup_last_error: error } = info;
   if (state === undefined) return {};
@@ -82,6 +87,7 @@ export function PersistenceStatus({ info }: { info: Fields }): VNode {
     <Facts
       facts={{
         'Last snapshot': snapshotState(info),
+        Journal: journalState(info),
         'Append-only file': aofState(info),
         ...backupFacts(info),
       }}

@@ -9,6 +9,7 @@ import { NO_RANK } from '../../shard/copy.js';
 import type { CopyKeeper } from '../../shard/copy-keeper.js';
 import type { HostedNode } from '../../shard/host.js';
 import type { Report } from '../metadata/election.js';
+import { holdersOf } from '../metadata/state.js';
 import type { RaftHost } from '../raft/types.js';
 import { CommandQueue } from './commands/command-queue.js';
 import { Operations } from './commands/operations.js';
@@ -136,6 +137,11 @@ export class ControllerNode implements HostedNode {
 
   get shard(): string {
     return this.store.myself?.shard ?? this.store.local.copy.shard;
+  }
+
+  get hasOtherCopy(): boolean {
+    const { id, myShard } = this.store;
+    return myShard !== undefined && holdersOf(myShard).some((holder) => holder !== id);
   }
 
   get following(): HostedNode['following'] {

@@ -143,7 +143,7 @@ export class StateKeeper {
 
   /** Takes the steps of a replica's full sync, so that the AOF, running saves and our own replicas follow. */
   #replaceData(bytes: Uint8Array | null): void {
-    const { aof, boundary, native, programs, rdb, replication } = this.#server;
+    const { aof, boundary, journal, native, programs, rdb, replication } = this.#server;
     if (
       bytes !== null &&
       !native.rdb.stageFromMemory(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
@@ -160,6 +160,7 @@ export class StateKeeper {
     if (bytes === null) native.links.clearDataset(false);
     else native.links.swapInLoaded();
     rdb.loader.swappedIn();
+    if (journal.isOn && !rdb.save()) journal.synced(false);
     boundary.watch('the AOF restart', 'stop', aof.restartAfterSync(null));
   }
 }

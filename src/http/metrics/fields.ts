@@ -125,6 +125,12 @@ export const FIELD_METRICS: readonly FieldMetric[] = [
   own('mem_snapshots', 'snapshot_memory_bytes', 'Memory held by running snapshots.'),
   own('snapshot_spilled_bytes', 'snapshot_spilled_bytes', 'Disk space held by running snapshots.'),
   own('snapshots_given_up', 'snapshots_given_up_total', 'Snapshots that had no room for old values.'),
+  own(
+    'journal_paused',
+    'journal_paused',
+    '1 while the journal is paused, so that a crash would lose writes.',
+  ),
+  own('journal_size', 'journal_bytes', 'Disk space held by the journal.'),
   own('compressed_plain_bytes', 'compressed_plain_bytes', 'Length of the compressed strings.'),
   own('compressed_stored_bytes', 'compressed_stored_bytes', 'Memory of the compressed strings.'),
   own('compression_dictionary_bytes', 'compression_dictionary_bytes', 'Memory of their dictionaries.'),

@@ -13,7 +13,8 @@ import type { Config } from '../../config/config.js';
 import { joinPath } from '../../config/directory.js';
 import { isAofPart, Manifest, ManifestError } from '../aof-manifest.js';
 import { hasData } from '../file-contents.js';
-import { markOfAof, sealOf } from '../file-marks.js';
+import { fingerprintOf, markOfAof } from '../file-marks.js';
+import { segmentPaths } from '../journal/segment-files.js';
 import type { AofFacts, SnapshotFacts } from './choose.js';
 import { type RdbHeader, readRdbHeader } from './rdb-header.js';
 import { NO_AOF, NO_SNAPSHOT, type OrderRecord, parseRecord } from './record.js';
@@ -44,6 +45,10 @@ export const placeOf = (config: Config): Place => ({
 });
 
 export const snapshotPath = ({ dir, dbfilename }: Place): string => joinPath(dir, dbfilename);
+
+/** Unlike placeOf(), it does not create the scratch directory of a server that keeps no files. */
+export const snapshotPathOf = (config: Config): string =>
+  joinPath(config.directory.scratch ?? config.directory.path, config.str('dbfilename'));
 export const aofDirectory = ({ dir, appenddirname }: Place): string => joinPath(dir, appenddirname);
 export const inAofDirectory = (place: Place, name: string): string => joinPath(aofDirectory(place), name);
 export const aofName = ({ appenddirname, appendfilename }: Place): string =>
@@ -101,8 +106,8 @@ export function readRecord(place: Place): OrderRecord | null {
 }
 
 export function markOfSnapshot(path: string): string {
-  const seal = probe(() => sealOf([toPath(path)]));
-  return seal === FORBIDDEN ? 'forbidden' : (seal ?? NO_SNAPSHOT);
+  const fingerprint = probe(() => fingerprintOf([toPath(path)]));
+  return fingerprint === FORBIDDEN ? 'forbidden' : (fingerprint ?? NO_SNAPSHOT);
 }
 
 export function findSnapshot(place: Place): (SnapshotFacts & RdbHeader) | null {
@@ -113,7 +118,15 @@ export function findSnapshot(place: Place): (SnapshotFacts & RdbHeader) | null {
   const name = header.aofName ?? aofName(place);
   const isOfNeighbour =
     name === '' || (name !== aofName(place) && statOf(joinPath(place.dir, `${name}.manifest`)) !== null);
-  return { ...header, mark, isOfNeighbour, hasData: holdsData(path), written: writtenAt([path]) };
+  const segments = segmentPaths(path);
+  return {
+    ...header,
+    mark,
+    isOfNeighbour,
+    hasData: segments.length > 0 || holdsData(path),
+    written: writtenAt([path]),
+    journalWritten: writtenAt(segments),
+  };
 }
 
 export function findAof(place: Place): FoundAof | null {
@@ -163,8 +176,8 @@ function describeAof(manifest: Manifest | null, paths: readonly string[]): Found
     manifest,
     paths,
     mark: mark ?? NO_AOF,
-    seal: ifReadable(() => sealOf(files)) ?? 'none',
-    baseSeal: ifReadable(() => sealOf(files.slice(0, 1))) ?? 'none',
+    fingerprint: ifReadable(() => fingerprintOf(files)) ?? 'none',
+    baseFingerprint: ifReadable(() => fingerprintOf(files.slice(0, 1))) ?? 'none',
     isDamaged: mark === null,
     isUnused: mark?.length === 0 && manifest?.base?.seq === 1 && !holdsData(first),
     began: readRdbHeader(first).began,

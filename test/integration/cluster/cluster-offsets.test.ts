@@ -143,7 +143,7 @@ describe.concurrent('a shard', { timeout: 240_000 }, () => {
   });
 
   test('is not handed back to a former primary that has only expired keys since its restart', async () => {
-    const [primary, replica] = await shard(SAVE_POINTS);
+    const [primary, replica] = await shard([...SAVE_POINTS, '--journal', 'no']);
     await saveExpiredKeys(primary);
     await write(primary);
     await replica.client.pipeline([['SAVE'], ['CONFIG', 'SET', 'repl-diskless-sync-delay', 1000]]);

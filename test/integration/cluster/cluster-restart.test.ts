@@ -60,7 +60,7 @@ async function savingCluster(): Promise<[Member, Member]> {
     0,
     '--save',
     '3600 1',
-    '--appendonly',
+    '--journal',
     'no',
     '--enable-protected-configs',
     'yes',

@@ -66,7 +66,7 @@ describe('a cluster', { timeout: 120_000 }, () => {
     expect(await primary!.client.send('GET', KEY)).toBe('new');
   });
 
-  test('promotes a crashed replica that has the default AOF when its primary has lost its data files', async () => {
+  test('promotes a crashed replica that has a journal when its primary has lost its data files', async () => {
     const [primary, replica] = await start(1, 1, '--save', '3600 1000000');
     await primary!.client.pipeline([
       ['SET', KEY, 'kept'],
@@ -74,14 +74,14 @@ describe('a cluster', { timeout: 120_000 }, () => {
     ]);
     process.kill(primary!.server.pid, 'SIGSTOP');
     await crash(replica!);
-    rmSync(join(primary!.server.directory, 'appendonlydir'), { recursive: true });
+    rmSync(join(primary!.server.directory, 'dump.rdb'));
     await crash(primary!);
     await becomes(replica!, 'master');
     await up(members);
     expect(await replica!.client.send('GET', KEY)).toBe('kept');
   });
 
-  test('prefers a crashed replica with the default AOF to one that stopped cleanly before', async () => {
+  test('prefers a crashed replica with a journal to one that stopped cleanly before', async () => {
     const [primary, stale, newest] = await start(1, 2, '--save', '3600 1000000');
     await primary!.client.pipeline([
       ['SET', KEY, 'old'],
@@ -96,15 +96,15 @@ describe('a cluster', { timeout: 120_000 }, () => {
     process.kill(primary!.server.pid, 'SIGSTOP');
     await crash(newest!);
     await crash(stale!);
-    rmSync(join(primary!.server.directory, 'appendonlydir'), { recursive: true });
+    rmSync(join(primary!.server.directory, 'dump.rdb'));
     await crash(primary!);
     await becomes(newest!, 'master');
     await up(members);
     expect(await newest!.client.send('GET', KEY)).toBe('new');
   });
 
-  test('saves imported keys before the handover if the target has save points', async () => {
-    const [source, target] = await start(2, 0, '--save', '3600 1000000', '--appendonly', 'no');
+  test.each(['yes', 'no'])('stores imported keys before the handover (journal %s)', async (journal) => {
+    const [source, target] = await start(2, 0, '--save', '3600 1000000', '--journal', journal);
     await source!.client.send('SET', KEY, 'moved');
     await source!.client.send('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', SLOT, SLOT, 'NODE', target!.id);
     await expect.poll(() => target!.client.send('GET', KEY)).toBe('moved');

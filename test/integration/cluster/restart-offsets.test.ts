@@ -54,7 +54,7 @@ test.each(['rewrite', 'restart'])('the first offset after a %s survives a power 
   } else {
     server = await restart();
   }
-  await expect.poll(written).toMatch(/(^|#OFFSET:\d+\r\n)#OFFSET:\d+\r\n$/);
+  await expect.poll(written).toMatch(/(^|#OFFSET:\d+\r\n)#SUM:0:\w+\r\n#OFFSET:\d+\r\n$/);
   await (await server.connect()).send('PING');
   const before = written();
   await server.kill();
@@ -76,7 +76,7 @@ test.each(['always', 'everysec'])(
     await restart();
     expect(written()).toBe(before);
     full.end();
-    await expect.poll(written).toBe(`${before}#OFFSET:0\r\n`);
+    await expect.poll(written).toBe(`${before}#SUM:0:a842e0ce8452693a\r\n#OFFSET:0\r\n`);
   },
 );
 

@@ -225,7 +225,7 @@ test('a save does not write to the temporary file of another container on the vo
   const unfinished = temporaryFiles();
   env.HOSTNAME = 'new';
   const port = await freePort();
-  const other = exec(...ENTRYPOINT, '--appendonly', 'no', '--port', port, '--http-port', 0);
+  const other = exec(...ENTRYPOINT, '--dbfilename', 'other.rdb', '--port', port, '--http-port', 0);
   await other.printed('Ready to accept connections');
   expect((await exec('kvasir', 'cli', '-p', port, 'save').exited).stdout).toBe('OK\n');
   expect(temporaryFiles()).toEqual(unfinished);

@@ -1,5 +1,5 @@
 /** callSync(), multi(), and what call() guarantees without a socket. */
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { createGroup, createServer, type EmbeddedServer, ReplyError } from 'kvasir';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -284,10 +284,14 @@ describe('callSync()', () => {
     expect(server.callSync('INFO', 'commandstats')).toContain('cmdstat_set:calls=1,');
   });
 
-  test('leaves no write for process.exit() to lose while an fsync runs', async () => {
+  test.each([
+    ['a journal', {}, '*.journal'],
+    ['an AOF', { appendonly: true }, 'appendonlydir/*.incr.aof'],
+  ])('leaves no write for process.exit() to lose while the fsync of %s runs', async (_, options, pattern) => {
     const dir = temporaryDir();
-    const server = await startEmbedded({ dir });
-    const file = join(dir, 'appendonlydir/appendonly.aof.1.incr.aof');
+    const server = await startEmbedded({ dir, ...options });
+    server.callSync('INCR', 'n');
+    const file = join(dir, globSync(pattern, { cwd: dir })[0]!);
     let unwritten = 0;
     // An fsync starts once a second.
     for (let size = 0, until = performance.now() + 1200; performance.now() < until;) {

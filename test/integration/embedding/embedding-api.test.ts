@@ -79,7 +79,7 @@ describe('options', () => {
     const a = await start({ dir, include: 'more.conf' });
     await start({ dir, dbfilename: 'b.rdb', logfile: 'b.log', loglevel: 'notice', 'log-format': 'json' });
     expect(a.url).toBe(`unix://${dir}/s.sock`);
-    expect(readdirSync(dir).sort()).toEqual(['a.log', 'appendonlydir', 'b.log', 'more.conf', 's.sock']);
+    expect(readdirSync(dir).sort()).toEqual(['a.log', 'b.log', 'b.rdb', 'dump.rdb', 'more.conf', 's.sock']);
     expect(readFileSync(join(dir, 'a.log'), 'utf8')).toMatch(/\* Ready to accept connections unix\n$/);
     expect(readFileSync(join(dir, 'b.log'), 'utf8')).toContain('"message":"Ready to accept connections tcp"');
   });
@@ -157,7 +157,9 @@ describe('files', () => {
     await Promise.all(
       servers.flatMap((server, i) => [server.call('MSET', 'k', names[i]!, 'l', 1), server.call('BGSAVE')]),
     );
-    await expect.poll(() => readdirSync(dir).sort()).toEqual(['a.rdb', 'appendonlydir', 'b.rdb']);
+    for (const server of servers)
+      await expect.poll(() => server.call('INFO', 'persistence')).toContain('rdb_changes_since_last_save:0');
+    await expect.poll(() => readdirSync(dir).sort()).toEqual(names);
     for (const dbfilename of names)
       expect(await (await start({ dir, dbfilename, save: '' })).call('GET', 'k')).toBe(dbfilename);
   });
@@ -253,6 +255,7 @@ describe.each([false, true])('worker: %s', (worker) => {
     await expect(create({ worker, 'hash-seed': 'late' }).listen()).rejects.toMatchObject({
       code: 'ERR_KVASIR_CONFIG',
     });
+    rmSync(join(dir, 'dump.rdb'));
     mkdirSync(join(dir, 'dump.rdb'));
     await expect(server.close()).rejects.toMatchObject({
       code: 'ERR_KVASIR_SHUTDOWN',

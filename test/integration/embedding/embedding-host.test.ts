@@ -109,7 +109,7 @@ test('a path whose folder is not in dir starts at the working directory', () => 
     await server.listen();
     console.log(fs.readdirSync('data').sort().join());
     await server.close();`);
-  expect(files).toBe('appendonlydir,log,socket');
+  expect(files).toBe('dump.rdb,log,socket');
 });
 
 test('process.exit() ends a group that runs in a worker', () => {

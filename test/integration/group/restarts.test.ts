@@ -145,7 +145,7 @@ test('a stop seals the AOF although keys expire during the final save', async ()
   await node.send('CONFIG', 'SET', 'rdb-key-save-delay', -100);
   await node.kill('SIGTERM');
   const aof = findAof({ dir: node.directory, ...USUAL_NAMES })!;
-  expect(readFileSync(join(node.directory, 'group.conf.controller'), 'latin1')).toContain(aof.seal);
+  expect(readFileSync(join(node.directory, 'group.conf.controller'), 'latin1')).toContain(aof.fingerprint);
 });
 
 test.each([

@@ -58,7 +58,7 @@ test('a primary and its replica end each batch with its offset, and start each i
     Member,
   ];
   await linked(replica.client);
-  await poll(() => textOf(replica.server)).toMatch(/^#OFFSET:\d+\r\n/);
+  await poll(() => textOf(replica.server)).toMatch(/^#SUM:0:\w+\r\n#OFFSET:\d+\r\n/);
   const before = await offsetOf(primary);
   const value = 'x'.repeat(10_000);
   await poll(() => primary.client.send('SET', 'first', '')).toBe('OK');
@@ -67,12 +67,12 @@ test('a primary and its replica end each batch with its offset, and start each i
     await poll(() => finalOffset(member)).toBeGreaterThan(before + value.length);
     const written = finalOffset(member);
     expect(written).toBeLessThanOrEqual(await offsetOf(member));
-    expect(textOf(member.server)).toMatch(/#TS:.*MULTI[^#]*EXEC\r\n#OFFSET:\d+\r\n$/s);
+    expect(textOf(member.server)).toMatch(/#TS:.*MULTI[^#]*EXEC\r\n#SUM:\d+:\w+\r\n#OFFSET:\d+\r\n$/s);
     expect(await loadedOffset(copyAof(member.server))).toBe(written);
 
     await member.client.send('BGREWRITEAOF');
     await member.server.logged(/Background AOF rewrite finished successfully/);
-    expect(textOf(member.server)).toMatch(/^#OFFSET:\d+\r\n$/);
+    expect(textOf(member.server)).toMatch(/^#SUM:0:\w+\r\n#OFFSET:\d+\r\n$/);
     expect(finalOffset(member)).toBeGreaterThanOrEqual(written);
     expect(await loadedOffset(copyAof(member.server))).toBe(finalOffset(member));
   }
@@ -116,7 +116,7 @@ test.skipIf(valkey === undefined)('Valkey loads an AOF with offsets', async () =
 });
 
 test.each(['no', 'yes'])(
-  'plain nodes load their snapshots after a clean stop, and keep their offsets (durable-replication %s)',
+  'nodes with save points keep their offsets through a clean stop (durable-replication %s)',
   async (durable) => {
     const members = await startCluster(1, 1, [
       ...['--save', '3600 1', '--durable-replication', durable, '--cluster-node-timeout', '15000'],
@@ -129,17 +129,13 @@ test.each(['no', 'yes'])(
     await replica.client.pipeline([['READONLY']]);
     await poll(() => replica.client.send('GET', 'key')).toBe('value');
     await replica.client.pipeline(Array(50).fill(['GET', 'key']));
-    const offset = await offsetOf(replica);
     await replica.server.restart();
     const client = await replica.server.connect();
     await linked(client);
     await client.send('READONLY');
-    expect(await client.send('OBJECT', 'FREQ', 'key')).toBeGreaterThan(40);
     expect(await infoField(primary.client, 'sync_full')).toBe('1');
-    await replica.server.logged(
-      /Background AOF rewrite finished/,
-      replica.server.log.lastIndexOf('DB loaded'),
-    );
-    await poll(() => finalOffset(replica)).toBeGreaterThanOrEqual(offset);
+    // A durable node has an AOF, and any other loads its snapshot, which has the keys' use counts.
+    if (durable === 'yes') expect(finalOffset(replica)).toBeGreaterThanOrEqual(finalOffset(primary));
+    else expect(await client.send('OBJECT', 'FREQ', 'key')).toBeGreaterThan(40);
   },
 );

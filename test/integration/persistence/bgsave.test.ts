@@ -1,6 +1,6 @@
 /** BGSAVE, save points and AOF rewrites produce point-in-time files while writes continue. */
 
-import { existsSync, mkdirSync, readdirSync, rmdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
@@ -173,6 +173,7 @@ describe('BGSAVE', () => {
   test('a failure stops writes until a save succeeds', async () => {
     const { server, client } = await start('--save', '3600 1');
     // The rename cannot replace a directory.
+    rmSync(join(server.directory, 'dump.rdb'));
     mkdirSync(join(server.directory, 'dump.rdb'));
     await client.send('SET', 'k', 'v');
     await client.send('BGSAVE');

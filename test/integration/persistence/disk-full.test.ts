@@ -70,12 +70,12 @@ describe.skipIf(!mounted)('a full disk', () => {
   const temporary = () =>
     (readdirSync(directory, { recursive: true }) as string[]).filter((name) => /temp-/.test(name));
 
-  test('an AOF that was not asked for gives way to the snapshots', async () => {
+  test('the journal leaves room for the snapshots, whatever is written', async () => {
     await start('--save', '3600 1');
-    for (let i = 0; i < 2 * DISK_MB * 10; i++)
-      await expect.poll(() => client.send('SET', 'key', value())).toBe('OK');
-    await server.logged(/The disk is too full for the AOF.*DB saved on disk/s);
-    expect(readdirSync(join(directory, 'appendonlydir'))).toEqual([]);
+    for (let i = 0; i < 2 * DISK_MB * 10; i++) expect(await client.send('SET', 'key', value())).toBe('OK');
+    await server.logged(/The journal needs a new snapshot.*DB saved on disk/s);
+    expect(await client.send('WAITAOF', 1, 0, 0)).toEqual([1, 0]);
+    expect(server.log).not.toContain('No space left');
     await server.kill();
     await start('--save', '3600 1');
     expect(await client.send('SET', 'later', 1)).toBe('OK');
@@ -85,7 +85,7 @@ describe.skipIf(!mounted)('a full disk', () => {
   });
 
   test('BGSAVE fails cleanly, and with save points writes are refused until one succeeds', async () => {
-    await start('--save', '3600 1000000', '--appendonly', 'no');
+    await start('--save', '3600 1000000', '--journal', 'no');
     for (let i = 0; i < 20; i++) expect(await write()).toBe('OK');
     fill(MEGABYTE);
     expect(await client.send('BGSAVE')).toBe('Background saving started');

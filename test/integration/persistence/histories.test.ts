@@ -20,6 +20,7 @@ const [FIRST, LAST] = (process.env.KVASIR_HISTORIES ?? '1-4').split('-').map(Num
 const OPERATIONS = 30;
 const STEPS = ['sync', 'directory-sync', 'rename', 'unlink'] as const;
 const FIRST_PARTS = ['base.rdb', 'base.aof', 'incr.aof'];
+const RECORD = 'appendonlydir/appendonly.aof.dump.rdb.order';
 const SETTINGS = [{ appendonly: 'yes' }, { appendonly: 'no' }, {}, { save: '' }];
 
 const versionIn = (text: unknown): number =>
@@ -34,7 +35,17 @@ function newestIn(dir: string): number {
   const listed = [...manifest.matchAll(/^file (\S+) seq \d+ type [bi]/gm)].map(
     ([, name]) => `appendonlydir/${name}`,
   );
-  return versionIn(['dump.rdb', ...listed].map((name) => read(join(dir, name))));
+  // A base that BGREWRITEAOF has written with the AOF off counts only for a server that keeps an AOF.
+  const base = /seq (\d+) type b/.exec(manifest)?.[1];
+  const isRetired = new RegExp(`^retired ${base}-\\w+ 0 `, 'm').test(read(join(dir, RECORD)));
+  return versionIn(['dump.rdb', ...(isRetired ? [] : listed)].map((name) => read(join(dir, name))));
+}
+
+/** A start has the data of newestIn(), or later ones that the journal or a retired base has. */
+function expectNewest(served: unknown, least: number, files: readonly string[], what: string): void {
+  const later = files.filter((text) => /^[^:]*\.(journal|base\.\w+):/.test(text));
+  expect(served, what).toBeGreaterThanOrEqual(least);
+  expect(served, what).toBeLessThanOrEqual(Math.max(least, versionIn(later)));
 }
 
 const contentsOf = (dir: string): string[] =>
@@ -61,6 +72,8 @@ class History {
   /** The version in memory, and the highest one that a power loss would have left so far. */
   #present = 0;
   #durable = 0;
+  /** The last version that was acknowledged with a live journal, since the last power loss. */
+  #journaled = 0;
 
   constructor(readonly random: Random) {
     onTestFinished(async () => {
@@ -74,7 +87,10 @@ class History {
     const { port } = await this.#primary.listen();
     const send = (...args: (string | number)[]) => this.#client.send(...args);
     const operations: Record<string, () => Promise<unknown>> = {
-      write: () => send('SET', 'k', this.#nextVersion()),
+      write: async () => {
+        await send('SET', 'k', this.#nextVersion());
+        if ((await infoField(this.#client, 'journal_status')) === 'live') this.#journaled = this.#present;
+      },
       SAVE: async () => {
         if ((await infoField(this.#client, 'rdb_bgsave_in_progress')) === '1') await send('BGSAVE', 'CANCEL');
         expect(await send('SAVE')).toBe('OK');
@@ -129,7 +145,7 @@ class History {
   }
 
   async #start(): Promise<void> {
-    const newest = newestIn(this.disk.directory);
+    const [newest, files] = [newestIn(this.disk.directory), contentsOf(this.disk.directory)];
     const appendonly = this.random.pick([['--appendonly', 'yes'], ['--appendonly', 'no'], []]);
     this.told.push(appendonly.join(' '));
     const options = ['--save', '3600 1', '--rdbcompression', 'no', '--stop-writes-on-bgsave-error', 'no'];
@@ -144,7 +160,7 @@ class History {
     await this.#process.ready();
     this.#client = await this.#process.connect();
     this.#present = versionIn(await this.#client.send('GET', 'k'));
-    expect(this.#present).toBe(newest);
+    expectNewest(this.#present, newest, files, this.told.join('; '));
   }
 
   /** Sends a command that may begin a job, which then waits before its fsync. */
@@ -207,7 +223,9 @@ class History {
     this.disk.heal();
     const loss = this.random.pick([null, {}, { entries: true }]);
     this.told.push(`${what}${loss === null ? '' : `, power loss ${JSON.stringify(loss)}`}`);
-    if (loss !== null) this.disk.losePower(loss);
+    if (loss === null) return;
+    this.disk.losePower(loss);
+    this.#journaled = 0;
   }
 
   async #checkImages(): Promise<void> {
@@ -232,7 +250,8 @@ class History {
     const durable = this.#durable;
     this.#durable = Math.max(durable, newestIn(loss!));
     for (const dir of [crash!, loss!, entries!]) {
-      const [newest, contents] = [newestIn(dir), contentsOf(dir).join('\n')];
+      const [newest, files] = [newestIn(dir), contentsOf(dir)];
+      const contents = files.join('\n');
       const what = `${dir} after: ${this.told.join('; ')}\n${contents.match(/^.*\.order: [^:]*/m)}`;
       expect(newest, `a file has lost data in ${what}`).toBeGreaterThanOrEqual(durable);
       if (this.#checked.has(contents)) continue;
@@ -241,7 +260,9 @@ class History {
       const server = createServer({ dir, loglevel: 'nothing', ...setting } as never);
       const served = await server.listen().then(() => server.call('GET', 'k').then(versionIn), String);
       await server.close({ save: false });
-      expect(served, `${JSON.stringify(setting)} in ${what}`).toBe(newest);
+      expectNewest(served, newest, files, `${JSON.stringify(setting)} in ${what}`);
+      if (dir === crash)
+        expect(served, `a crash has lost data in ${what}`).toBeGreaterThanOrEqual(this.#journaled);
       expect(existsSync(join(dir, 'unloaded')), `a guess in ${what}`).toBe(false);
     }
   }

@@ -21,7 +21,7 @@ import { infoField, linked, same } from '../../support/replication.js';
 import { RespError } from '../../support/resp-client.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
-const [ON, OFF, IMPLIED] = [{ appendonly: true }, { appendonly: false }, {}];
+const [ON, OFF, IMPLIED] = [{ appendonly: true }, { appendonly: false }, { appendfsync: 'always' }];
 
 /** Returns the value of `order` at the start. */
 async function run(dir: string, options: object, commands: string[] = [], { save = true } = {}) {
@@ -137,7 +137,8 @@ test('a server without an AOF loads a newer one, and leaves its torn tail alone'
   await run(dir, ON, ['SET order old', 'SAVE', 'SET order new'], { save: false });
   writeFileSync(filesIn(dir).find((path) => path.endsWith('.incr.aof'))!, '*3\r\n$3\r\nSE', { flag: 'a' });
   const before = contents(dir);
-  for (const options of [OFF, { save: '' }]) expect(await run(dir, options, [], { save: false })).toBe('new');
+  for (const options of [{ ...OFF, journal: false }, { save: '' }])
+    expect(await run(dir, options, [], { save: false })).toBe('new');
   expect(contents(dir)).toEqual(before);
 });
 
@@ -206,19 +207,19 @@ describe('kvasir-server with save points', () => {
     expect(await run(copy, OFF)).toBe('new');
   });
 
-  test('loads the snapshot after a clean stop, and the AOF if that is damaged', async () => {
+  test('after a clean stop with an AOF loads the snapshot, and the AOF if that is damaged', async () => {
     const [dir, policy] = [
       temporaryDirectory(),
       ['--maxmemory-policy', 'allkeys-lfu', '--lfu-log-factor', '0'],
     ];
-    const first = await startPlain(dir, ...policy);
+    const first = await startPlain(dir, ...policy, '--appendonly', 'yes');
     await first.client.pipeline([['SET', 'order', 'x'.repeat(10)], ...Array(50).fill(['GET', 'order'])]);
     await first.server.kill('SIGTERM');
     const second = await startPlain(dir, ...policy);
     expect(await second.client.send('OBJECT', 'FREQ', 'order')).toBeGreaterThan(40);
     await second.client.send('SET', 'later', 'y'.repeat(10));
     await second.server.kill();
-    const third = await startPlain(dir);
+    const third = await startPlain(dir, '--appendonly', 'yes');
     expect(await third.client.send('DBSIZE')).toBe(2);
     await third.client.send('SET', 'large', randomBytes(20_000));
     await third.server.kill('SIGTERM');
@@ -230,7 +231,7 @@ describe('kvasir-server with save points', () => {
   test('records its AOF in the configuration only if CONFIG SET asks for it', async () => {
     const config = join(temporaryDirectory(), 'kvasir.conf');
     writeFileSync(config, '');
-    const server = await startKvasir(['--save', '3600 1'], { config });
+    const server = await startKvasir(['--save', '3600 1', '--appendfsync', 'always'], { config });
     onTestFinished(() => server.kill());
     const client = await server.connect();
     expect(
@@ -282,19 +283,6 @@ describe('kvasir-server with save points', () => {
     expect(await (await startPlain(dir)).client.send('GET', 'order')).toBe('new');
   });
 
-  test('runs without an AOF that it cannot create', async () => {
-    const dir = temporaryDirectory();
-    await run(dir, OFF, ['SET order old']);
-    writeFileSync(join(dir, 'appendonlydir'), '');
-    const { server, client } = await startPlain(dir);
-    expect(server.log).toContain('runs without one');
-    expect(await client.pipeline([['GET', 'order'], ['CONFIG', 'GET', 'appendonly'], ['SAVE']])).toEqual([
-      'old',
-      ['appendonly', 'no'],
-      'OK',
-    ]);
-  });
-
   test('locks its snapshot against a second writer, but not against readers', async () => {
     const dir = temporaryDirectory();
     const { server, client } = await startPlain(dir, '--repl-diskless-sync-delay', '0');
@@ -305,10 +293,11 @@ describe('kvasir-server with save points', () => {
     const reader = await KvasirProcess.start(dir, []);
     onTestFinished(() => reader.kill());
     const second = await reader.connect();
-    expect(await second.pipeline([['GET', 'order'], ['SAVE']])).toEqual(['old', expect.any(RespError)]);
-    await second.send('REPLICAOF', '127.0.0.1', server.port);
-    await expect.poll(() => second.send('GET', 'order')).toBe('new');
+    expect(await second.pipeline([['GET', 'order'], ['SAVE']])).toEqual(['new', expect.any(RespError)]);
     expect(contents(dir)).toEqual(before);
+    await second.send('REPLICAOF', '127.0.0.1', server.port);
+    await linked(second);
+    expect(contents(dir)).toContainEqual(before.find(([path]) => path === join(dir, 'dump.rdb')));
   });
 
   test('resumes replication after a clean restart of either side, while keys expire', async () => {
@@ -326,7 +315,6 @@ describe('kvasir-server with save points', () => {
     const pair = [await start(0), await start(1)];
     await linked(pair[1]!.client);
     for (const i of [1, 0]) {
-      await expect.poll(() => infoField(pair[1]!.client, 'aof_rewrite_in_progress')).toBe('0');
       await pair[0]!.client.pipeline([
         ['SELECT', 3],
         ['INCR', 'count'],
@@ -334,7 +322,7 @@ describe('kvasir-server with save points', () => {
       ]);
       await pair[i]!.server.kill('SIGTERM');
       pair[i] = await start(i);
-      expect(await infoField(pair[i]!.client, 'aof_enabled')).toBe('1');
+      expect(await infoField(pair[i]!.client, 'journal_status')).toBe('live');
       await expect.poll(() => infoField(pair[0]!.client, 'sync_partial_ok')).toBe('1');
     }
     expect(await infoField(pair[0]!.client, 'sync_full')).toBe('0');
@@ -345,7 +333,13 @@ describe('kvasir-server with save points', () => {
 
   test('keeps its AOF from a server of another dbfilename, and from a copy of its snapshot', async () => {
     const dir = temporaryDirectory();
-    const { server, client } = await startPlain(dir, '--enable-protected-configs', 'yes');
+    const { server, client } = await startPlain(
+      dir,
+      '--enable-protected-configs',
+      'yes',
+      '--appendfsync',
+      'always',
+    );
     const rename = (name: string) => ['CONFIG', 'SET', 'dbfilename', name];
     await client.pipeline([
       ['SET', 'order', 'old'],
@@ -394,7 +388,7 @@ test('embedded servers in one directory keep their own writes without a save', a
   const dir = temporaryDirectory();
   const names = ['dump.rdb', 'a.rdb', 'b c.rdb'];
   for (const dbfilename of names)
-    await run(dir, { dbfilename }, [`SET order ${names.indexOf(dbfilename)}`], { save: false });
+    await run(dir, { dbfilename, ...IMPLIED }, [`SET order ${names.indexOf(dbfilename)}`], { save: false });
   for (const options of [IMPLIED, ON])
     for (const [i, dbfilename] of names.entries())
       expect(await run(dir, { dbfilename, ...options }, [], { save: false })).toBe(`${i}`);
@@ -473,7 +467,7 @@ test('an AOF loads although rename-command has removed commands in it', async ()
   const dir = temporaryDirectory();
   await run(dir, IMPLIED, ['SET order old', 'FUNCTION FLUSH', 'FLUSHALL', 'SET order new'], { save: false });
   const removed = ['SELECT', 'FLUSHALL', 'FUNCTION'].map((name) => [name, '']);
-  expect(await run(dir, { 'rename-command': removed })).toBe('new');
+  expect(await run(dir, { 'rename-command': removed, ...IMPLIED })).toBe('new');
 });
 
 test('after reset(), the files have neither the old data nor a gap', async () => {
@@ -505,11 +499,14 @@ test('a snapshot whose keys have expired does not stop the second start', async 
   for (let i = 0; i < 2; i++) expect(await run(dir, IMPLIED, [], { save: false })).toBeNull();
 });
 
-test.each([{ save: '' }, OFF])('an embedded server with %j has no AOF', async (options) => {
-  const dir = temporaryDirectory();
-  await run(dir, options, ['SET order 1'], { save: false });
-  expect(readdirSync(dir)).toEqual([]);
-});
+test.each([{ save: '' }, { journal: false }])(
+  'an embedded server with %j writes no file before it saves',
+  async (options) => {
+    const dir = temporaryDirectory();
+    await run(dir, options, ['SET order 1'], { save: false });
+    expect(readdirSync(dir)).toEqual([]);
+  },
+);
 
 test("new files are not for other accounts, and a replaced file keeps its owner's and group's rights", async () => {
   const dir = temporaryDirectory();

@@ -1,6 +1,14 @@
 /** The RDB file: SAVE, loading at start, DEBUG RELOAD, the final snapshot before exiting, and failures. */
 
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { CLOSED } from '../../support/errors.js';
@@ -304,15 +312,17 @@ describe('the final snapshot', () => {
 
   test('is skipped on request', async () => {
     const { server, client, file } = await start('--save', '900 1');
+    const empty = readFileSync(file);
     await client.send('SET', 'k', 'v');
     client.send('SHUTDOWN', 'NOSAVE').catch(() => {});
     expect(await server.exit()).toEqual([0, null]);
-    expect(existsSync(file)).toBe(false);
+    expect(readFileSync(file)).toEqual(empty);
   });
 
   test('that fails keeps the server running, unless forced', async () => {
     const { server, client, file } = await start('--save', '900 1');
     await client.send('SET', 'k', 'v');
+    rmSync(file);
     mkdirSync(file);
     writeFileSync(join(file, 'x'), '');
     expect(await client.send('SHUTDOWN')).toEqual(

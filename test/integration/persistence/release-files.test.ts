@@ -1,5 +1,14 @@
 /** Files written by earlier releases load completely. */
-import { cpSync, existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createServer } from 'kvasir';
@@ -297,4 +306,17 @@ test.each(['covered-snapshot', 'retired-aof'])('the record of release 0.10.0 dec
     expect(await orderIn(directory, { appendonly })).toBe('new');
     expect(existsSync(join(directory, 'unloaded'))).toBe(false);
   }
+});
+
+test.each(['default-stopped', 'default-killed'])(
+  'the implied AOF of 0.10.0 in %s gives way to the journal',
+  async (name) => {
+    const directory = copyFixture(name, '0.10.0');
+    for (let i = 0; i < 2; i++) expect(await orderIn(directory, {})).toBe('new');
+    expect(readdirSync(directory, { recursive: true }).sort()).toEqual(['appendonlydir', 'dump.rdb']);
+  },
+);
+
+test('a journal of format 1 is replayed', async () => {
+  expect(await orderIn(copyFixture('journal', '0.11.0'), {})).toBe('new');
 });

@@ -8,6 +8,8 @@ import { UNPRIVILEGED } from '../../support/unprivileged.js';
 
 const PLAIN = ['--save', '3600 1'];
 const PROTECTED = [...PLAIN, '--enable-protected-configs', 'yes'];
+/** An AOF that is not asked for. */
+const IMPLIED = [...PLAIN, '--appendfsync', 'always'];
 const AOF_ONLY = ['--appendonly', 'yes', '--save', ''];
 
 async function start(dir: string, options: string[]) {
@@ -55,9 +57,9 @@ test.each(['--appendfilename', '--appenddirname'])(
 
 test("a server that moves into a stopped one's directory keeps that AOF, and leaves it its snapshot", async () => {
   const dir = temporaryDirectory();
-  await run(dir, PLAIN, ['SET', 'resident', '1']);
+  await run(dir, IMPLIED, ['SET', 'resident', '1']);
   const move = ['CONFIG', 'SET', 'dbfilename', 'moved.rdb', 'dir', dir];
-  await run(temporaryDirectory(), PROTECTED, ['SET', 'moved', '1'], move);
+  await run(temporaryDirectory(), [...IMPLIED, ...PROTECTED], ['SET', 'moved', '1'], move);
   expect(await run(dir, PLAIN)).toEqual(['resident']);
   expect(await run(dir, [...PLAIN, '--dbfilename', 'moved.rdb'])).toEqual(['moved']);
   const [kept = ''] = readdirSync(join(dir, 'unloaded'));
@@ -83,18 +85,17 @@ test('a snapshot that a stop has saved under another name does not follow the AO
 test('after a clean stop, commands that a new setting makes invalid do not stop the start', async () => {
   const dir = temporaryDirectory();
   const used = ['SELECT 9', 'SET gone 1', 'DEL gone', 'SELECT 0', 'SET kept 1'];
-  await run(dir, PLAIN, ...used.map((line) => line.split(' ')));
+  await run(dir, IMPLIED, ...used.map((line) => line.split(' ')));
   const smaller = [...PLAIN, '--databases', '1'];
   const server = await KvasirProcess.start(dir, smaller);
   onTestFinished(() => server.kill());
-  await server.logged(/rewrite finished successfully/);
   await server.kill();
   expect(await run(dir, smaller)).toEqual(['kept']);
 });
 
 test('a plain server starts beside an AOF directory that it may not enter', async () => {
   const dir = temporaryDirectory();
-  await run(dir, PLAIN, ['SET', 'first', '1']);
+  await run(dir, IMPLIED, ['SET', 'first', '1']);
   chmodSync(join(dir, 'appendonlydir'), 0);
   onTestFinished(() => chmodSync(join(dir, 'appendonlydir'), 0o700));
   for (const [dbfilename, keys] of Object.entries({ 'dump.rdb': ['first'], 'other.rdb': [] })) {
@@ -103,7 +104,6 @@ test('a plain server starts beside an AOF directory that it may not enter', asyn
     onTestFinished(() => server.kill());
     await server.ready();
     expect(await (await server.connect()).pipeline([['KEYS', '*'], ['SAVE']])).toEqual([keys, 'OK']);
-    expect(server.log).toContain('the server runs without one');
     await server.kill();
   }
 });

@@ -138,6 +138,8 @@ test.each(['disabled', 'flush-before-load', 'swapdb'])(
     await linked(replica.client);
     await primary.client.send('SET', 'k', 'v');
     expect(await primary.client.send('WAIT', 1, 0)).toBe(1);
+    // After a diskless load, the journal needs a save of the new data.
+    await expect.poll(() => infoField(replica.client, 'journal_status')).toBe('live');
     expect(await saving(replica)).toBe('0');
     expect(await infoField(replica.client, 'rdb_last_bgsave_status')).toBe('ok');
     expect(temporaryFiles(replica)).toEqual([]);

@@ -93,6 +93,7 @@ describe.each(ENTRY_POINTS)('%s', (entryPoint, launchServer) => {
 
   test('SHUTDOWN keeps serving if it cannot save, and NOSAVE ends the server', async () => {
     const server = await start(RDB);
+    rmSync(join(server.dir, 'dump.rdb'));
     mkdirSync(join(server.dir, 'dump.rdb'));
     expect(await server.send('SHUTDOWN')).toMatchObject({
       message: expect.stringContaining('Errors trying'),

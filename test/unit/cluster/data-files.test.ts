@@ -55,6 +55,7 @@ function server(saved: string | null = SYNCED, settings: Record<string, unknown>
     },
     native: {
       cluster: { hasKeys: () => state.hasKeys },
+      journal: { setOffsetLimit: () => {} },
     },
     ...{ aof, rdb, replication },
     topology: () => state.topology,

@@ -110,7 +110,8 @@ test('parameters survive the configuration file', () => {
   // Most combinations of a group's or a tier's parameters are refused, and so are most numbers of databases.
   const varied = parameters.filter(
     ({ name }) =>
-      !fixed.includes(name) && !/^failover-|\btier\b|^debug-force-|^noeviction-|^database-/.test(name),
+      !fixed.includes(name) &&
+      !/^failover-|\btier\b|^debug-force-|^noeviction-|^database-|-whole-database$/.test(name),
   );
   for (let round = 0; round < 150; round++) {
     const config = loaded('');

@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { AofCheck } from '../../../src/persistence/check-aof.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
+const WITHOUT_ADDON = { checkRdb: () => expect.unreachable(), findDamage: () => -1 };
 const WHOLE = '*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n';
 const TORN = `${WHOLE}*2\r\n$4\r\nIN`;
 
@@ -21,7 +22,7 @@ test.each([
 ])('--fix empties only what a crash has left: %s', (_, text, left) => {
   const file = join(temporaryDirectory(), 'file');
   writeFileSync(file, text);
-  const io = { out: () => {}, ask: () => 'y', checkRdb: () => expect.unreachable() };
+  const io = { out: () => {}, ask: () => 'y', ...WITHOUT_ADDON };
   expect(new AofCheck(io, { fix: true, truncateTo: null }).run(file)).toBe(left === null ? 1 : 0);
   expect(readFileSync(file, 'utf8')).toBe(left ?? text);
 });
@@ -36,7 +37,7 @@ test.each([
   writeFileSync(path('first'), TORN);
   writeFileSync(path('second'), example.later);
   writeFileSync(path('manifest'), 'file first seq 1 type i\nfile second seq 2 type i\n');
-  const io = { out: () => {}, ask: () => 'y', checkRdb: () => expect.unreachable() };
+  const io = { out: () => {}, ask: () => 'y', ...WITHOUT_ADDON };
   expect(new AofCheck(io, { fix: true, truncateTo: null }).run(path('manifest'))).toBe(example.status);
   expect(readFileSync(path('first'), 'latin1')).toBe(example.left);
 });
@@ -46,7 +47,7 @@ test('--fix cuts a torn offset annotation, and keeps a whole one', () => {
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const path = join(directory, 'appendonly.aof');
   const batch = `${WHOLE}#OFFSET:21\r\n`;
-  const io = { out: () => {}, ask: () => 'y', checkRdb: () => expect.unreachable() };
+  const io = { out: () => {}, ask: () => 'y', ...WITHOUT_ADDON };
   for (const [text, left] of [
     [batch, batch],
     [`${batch}*2\r`, batch],
@@ -62,7 +63,7 @@ test.each(['', '#OFFSET:9\r\n'])('a timestamp before the whole log truncates not
   const path = join(temporaryDirectory(), 'appendonly.aof');
   const first = `${start}#TS:10\r\n${WHOLE}#OFFSET:30\r\n`;
   const text = `${first}#TS:20\r\n${WHOLE}`;
-  const io = { out: () => {}, ask: () => 'y', checkRdb: () => expect.unreachable() };
+  const io = { out: () => {}, ask: () => 'y', ...WITHOUT_ADDON };
   const truncate = (truncateTo: number) => [
     new AofCheck(io, { fix: false, truncateTo }).run(path),
     readFileSync(path, 'latin1'),
@@ -79,14 +80,14 @@ test('--fix leaves a file alone that a server has written to during the question
     appendFileSync(path, 'CR\r\n$1\r\nn\r\n');
     return 'y';
   };
-  const io = { out: () => {}, ask, checkRdb: () => expect.unreachable() };
+  const io = { out: () => {}, ask, ...WITHOUT_ADDON };
   expect(new AofCheck(io, { fix: true, truncateTo: null }).run(path)).toBe(1);
   expect(readFileSync(path, 'latin1')).toBe(WHOLE + WHOLE);
 });
 
 test('a directory gets an error message', () => {
   const lines: string[] = [];
-  const io = { out: (line: string) => lines.push(line), ask: () => '', checkRdb: () => expect.unreachable() };
+  const io = { out: (line: string) => lines.push(line), ask: () => '', ...WITHOUT_ADDON };
   expect(new AofCheck(io, { fix: false, truncateTo: null }).run(temporaryDirectory())).toBe(1);
   expect(lines.join()).toContain('Is a directory');
 });
@@ -100,7 +101,7 @@ test('counts lines and finds an open transaction, wherever a command meets the e
     const whole = `*1\r\n$${length}\r\n${'x'.repeat(length)}\r\n${tail}`;
     writeFileSync(path, `${whole}${multi}${WHOLE}`);
     let output = '';
-    const io = { out: (text) => (output += text), ask: () => '', checkRdb: () => expect.unreachable() };
+    const io = { out: (text) => (output += text), ask: () => '', ...WITHOUT_ADDON };
     expect(new AofCheck(io, { fix: false, truncateTo: null }).run(path)).toBe(1);
     expect(output).toContain('Reached EOF before reading EXEC for MULTI');
     expect(output).toContain(`ok_up_to=${whole.length}, ok_up_to_line=28,`);

@@ -50,9 +50,9 @@ void prepare_renamed(const Core& core, Pending* p) {
 
 }  // namespace
 
-AofLoader::AofLoader(Engine* engine, int fd, uint64_t offset)
+AofLoader::AofLoader(Engine* engine, int fd, uint64_t offset, AofReader::Options options)
     : engine_(engine),
-      reader_(fd, offset),
+      reader_(fd, offset, options),
       client_(kClientId, &replies_),
       valid_up_to_(offset),
       before_multi_(offset) {
@@ -75,6 +75,9 @@ AofLoader::Status AofLoader::read_batch() {
         break;
       case AofReader::Next::kBadFormat:
         return batch_.empty() ? Status::kBadFormat : Status::kMore;
+      case AofReader::Next::kDamaged:
+        batch_.clear();
+        return Status::kDamaged;
       case AofReader::Next::kMore:
         // The batch points into the read buffer, which a refill would overwrite.
         if (!batch_.empty()) return Status::kMore;
@@ -155,6 +158,8 @@ AofLoader::Status AofLoader::run(uint64_t us) {
       apply(item.annotation);
       if (!check(item)) return Status::kBadCommand;
       note_dialect_guess(item.pending);
+      const Command& command = *item.pending.command;
+      if (command.db_args != DbArgs::kSelect && !command.has(Trait::kSkipsQueue)) writes_++;
       const bool had_transaction = client_.transaction != nullptr;
       engine_->dispatcher.replay(client_, item.pending);
       if (!had_transaction && client_.transaction != nullptr) before_multi_ = valid_up_to_;

@@ -19,13 +19,14 @@ class AofLoader {
     kDone,       // the whole file has been run
     kTorn,       // truncated in a command or transaction; the valid part ends at valid_up_to()
     kBadFormat,  // the bytes at offset() are not a command
+    kDamaged,    // the batch before offset() does not match its checksum, and has been run in part
     kReadError,  // see error()
     kBadCommand  // unknown command, wrong arity or database out of range; see error()
   };
 
   // Takes ownership of fd, and reads from its current position, which is `offset` in the file. The engine
   // must already be in the loading state, and stays in that state until after the last file.
-  AofLoader(Engine* engine, int fd, uint64_t offset);
+  AofLoader(Engine* engine, int fd, uint64_t offset, AofReader::Options options = {});
   ~AofLoader();
   AofLoader(const AofLoader&) = delete;
   AofLoader& operator=(const AofLoader&) = delete;
@@ -41,6 +42,8 @@ class AofLoader {
   [[nodiscard]] int64_t replication_offset() const { return replication_offset_; }
   [[nodiscard]] const std::string& error() const { return error_; }
 
+  // The commands so far, without SELECT, MULTI and EXEC.
+  [[nodiscard]] uint64_t writes() const { return writes_; }
   [[nodiscard]] uint64_t selects() const { return selects_; }
   // The number of SELECTs before the last JSON write that has no mark and was given Redis's dialect, or -1.
   [[nodiscard]] int64_t selects_before_guess() const { return selects_before_guess_; }
@@ -70,7 +73,7 @@ class AofLoader {
   std::vector<Item> batch_;
   uint64_t valid_up_to_, before_multi_;
   int64_t replication_offset_ = -1;
-  uint64_t selects_ = 0;
+  uint64_t writes_ = 0, selects_ = 0;
   int64_t selects_before_guess_ = -1;
   std::string error_;
 };

@@ -29,6 +29,8 @@ Committer::Committer(Core* core, const Parts& parts) : core_(*core), parts_(part
 
 void Committer::set_enabled(bool enabled) {
   if (enabled == core_.commits.enabled) return;
+  // Replies cannot wait for the journal and for a commit at once.
+  if (enabled) parts_.journal.stop();
   core_.commits.enabled = enabled;
   core_.commits.primary_announces = false;
   core_.commits.announcement_requested = !enabled;

@@ -13,6 +13,7 @@ namespace kvasir {
 
 class AofWriter;
 class HeldReplies;
+class JournalWriter;
 class PrimaryStream;
 class Propagator;
 
@@ -21,6 +22,7 @@ class Committer {
   struct Parts {
     AofWriter& aof;
     HeldReplies& held;
+    JournalWriter& journal;
     PrimaryStream& primary_stream;
     Propagator& propagator;
   };

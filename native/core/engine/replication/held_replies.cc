@@ -42,7 +42,7 @@ size_t HeldReplies::sendable(Client& c) {
 
 size_t HeldReplies::released(const Client& c) const {
   if (!c.held.parts.empty()) return c.held.parts.front().begin - c.net_out;
-  if (!in_use() || !c.flags.exposes_data) return c.out.bytes();
+  if (!in_use() || !(c.flags.exposes_data || awaits_journal(c))) return c.out.bytes();
   return std::clamp(c.held.examined, c.net_out, output_end(c)) - c.net_out;
 }
 
@@ -56,17 +56,36 @@ void HeldReplies::examine(Client& c) {
         core_.busy != nullptr ? kUnresolved : commits.last_write(core_.replication.offset());
     const bool may_be_stale = lacks_lease(mono_us());
     if (parts.empty() ? may_be_stale || offset > commits.committed() : offset > parts.back().offset) {
-      if (parts.empty()) clients_.push_back(&c);
-      parts.push_back({begin, offset, core_.mono_us});
+      hold(c, {begin, offset, core_.mono_us});
       has_unresolved_ |= offset == kUnresolved;
       awaits_lease_ |= may_be_stale;
     }
+  } else if (awaits_journal(c) && !replicates(c) && begin < c.held.examined) {
+    const auto offset = static_cast<int64_t>(c.write_offset);
+    if (parts.empty() || offset > parts.back().offset) hold(c, {begin, offset, core_.mono_us});
+    waits_for_journal_ = true;
   }
   c.flags.exposes_data = false;
   if (!parts.empty()) bytes_ += c.held.examined - begin;
 }
 
+void HeldReplies::hold(Client& c, const HeldOutput::Part& part) {
+  if (c.held.parts.empty()) clients_.push_back(&c);
+  c.held.parts.push_back(part);
+}
+
+void HeldReplies::release_journaled() {
+  if (!waits_for_journal_) return;
+  const int64_t written = journal_.is_behind() ? static_cast<int64_t>(journal_.written()) : kUnresolved;
+  std::erase_if(clients_, [&](Client* c) {
+    if (release_parts(*c, written)) c->output_added();
+    return c->held.parts.empty();
+  });
+  waits_for_journal_ = !clients_.empty();
+}
+
 void HeldReplies::release() {
+  if (waits_for_journal_) return;
   CommitOffsets& commits = core_.commits;
   const int64_t last_write = commits.last_write(core_.replication.offset());
   const int64_t committed = core_.holds_replies() ? commits.committed() : kUnresolved;
@@ -82,7 +101,7 @@ void HeldReplies::release() {
     const uint64_t now_us = mono_us();
     awaits_lease_ = lacks_lease(now_us);
     std::erase_if(clients_, [&](Client* c) {
-      if (!awaits_lease_ && release_parts(*c, committed, now_us)) c->output_added();
+      if (!awaits_lease_ && release_committed(*c, committed, now_us)) c->output_added();
       return c->held.parts.empty();
     });
   }
@@ -91,15 +110,20 @@ void HeldReplies::release() {
   over_limit_ = bytes_ + uncommitted > static_cast<uint64_t>(core_.settings.durable_buffer_limit);
 }
 
-bool HeldReplies::release_parts(Client& c, int64_t committed, uint64_t now_us) {
-  std::vector<HeldOutput::Part>& parts = c.held.parts;
-  auto kept = parts.begin();
-  for (; kept != parts.end() && kept->offset <= committed; ++kept) {
-    const uint64_t waited_us = now_us - std::min(now_us, kept->held_us);
+bool HeldReplies::release_committed(Client& c, int64_t committed, uint64_t now_us) {
+  for (const HeldOutput::Part& part : c.held.parts) {
+    if (part.offset > committed) break;
+    const uint64_t waited_us = now_us - std::min(now_us, part.held_us);
     const double weight = stats.released++ == 0 ? 1 : kRecentWeight;
     stats.wait_us += waited_us;
     stats.recent_us += (static_cast<double>(waited_us) - stats.recent_us) * weight;
   }
+  return release_parts(c, committed);
+}
+
+bool HeldReplies::release_parts(Client& c, int64_t offset) {
+  std::vector<HeldOutput::Part>& parts = c.held.parts;
+  const auto kept = std::ranges::find_if(parts, [offset](const auto& part) { return part.offset > offset; });
   if (kept == parts.begin()) return false;
   bytes_ -= (kept == parts.end() ? c.held.examined : kept->begin) - parts.front().begin;
   parts.erase(parts.begin(), kept);

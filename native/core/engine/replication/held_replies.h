@@ -2,6 +2,9 @@
 // (state/replication/commit_offsets.h). They also wait while a primary has no lease
 // (src/controller/node/roles/lease.ts). Output stays in the client's buffer, so the limits on client memory
 // apply to it.
+//
+// A server with a journal has no commit offset. It holds only the replies to writes, and only while the
+// journal's thread has yet to write those. The offsets of its held parts are those of the replication log.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +12,7 @@
 #include <vector>
 
 #include "engine/replication/changed_keys.h"
+#include "persist/journal/journal_writer.h"
 #include "state/core.h"
 
 namespace kvasir {
@@ -22,19 +26,28 @@ class HeldReplies {
     uint64_t abandoned = 0;  // connections closed
   };
 
-  explicit HeldReplies(Core* core) : changed_keys(core), core_(*core) {}
+  HeldReplies(Core* core, const JournalWriter* journal)
+      : changed_keys(core), core_(*core), journal_(*journal) {}
 
   // Whether this request's reply can expose data that are not committed.
   [[nodiscard]] bool exposes_data(const Pending& p) const;
 
   // Replies are being held, or will be after a write.
-  [[nodiscard]] bool in_use() const { return core_.commits.enabled || !clients_.empty(); }
+  [[nodiscard]] bool in_use() const {
+    return core_.commits.enabled || !clients_.empty() || journal_.is_behind();
+  }
   // The number of bytes at the front of c.out that may be sent.
   size_t sendable(Client& c);
   // The same without judging new output, which counts as held if it exposes data.
   [[nodiscard]] size_t released(const Client& c) const;
   // Queues the output that the commit offset now covers.
   void release();
+  // Queues the output that waited for the journal, and no longer has to.
+  void release_journaled();
+  // Whether the journal's thread has yet to write the client's last write.
+  [[nodiscard]] bool awaits_journal(const Client& c) const {
+    return journal_.is_behind() && c.write_offset > journal_.written();
+  }
   // Closes the clients whose replies will not be committed, so that they see an unknown outcome.
   void abandon_all(const char* reason);
   void abandon_writers(const char* reason);
@@ -64,17 +77,22 @@ class HeldReplies {
   [[nodiscard]] bool has_uncommitted(const Client& c) const;
   [[nodiscard]] bool has_uncommitted_write(const Client& c) const;
   void examine(Client& c);
-  bool release_parts(Client& c, int64_t committed, uint64_t now_us);
+  void hold(Client& c, const HeldOutput::Part& part);
+  // These return whether they have released a part.
+  bool release_parts(Client& c, int64_t offset);
+  bool release_committed(Client& c, int64_t committed, uint64_t now_us);
   template <class Predicate>
   void abandon_if(const char* reason, const Predicate& matches);
 
   Core& core_;
+  const JournalWriter& journal_;
   std::vector<Client*> clients_;  // clients that have held output
   uint64_t bytes_ = 0;
   int64_t released_offset_ = -1;
   bool has_unresolved_ = false;  // a part has the offset kUnresolved
   bool awaits_lease_ = false;    // a part may wait for the lease alone
   bool over_limit_ = false;
+  bool waits_for_journal_ = false;  // all held parts do
 };
 
 }  // namespace kvasir

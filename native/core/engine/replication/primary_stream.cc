@@ -5,11 +5,11 @@
 #include "base/math/numbers.h"
 #include "commands/json_marks.h"
 #include "commands/source_rules.h"
+#include "engine/persistence/disk_log.h"
 #include "engine/replication/committer.h"
 #include "engine/replication/propagator.h"
 #include "engine/replication/receiver_state.h"
 #include "persist/aof/aof_object.h"
-#include "persist/aof/aof_writer.h"
 #include "replog/replication_log.h"
 #include "state/core.h"
 
@@ -50,8 +50,7 @@ void PrimaryStream::applied(const Client& primary, const Pending& p, int db_befo
   if (changed) parts_.propagator.note_time();
   if (!in_transaction) stream.append(-1, argv);
   stream.append_raw(transaction_, primary.db);
-  if (changed && parts_.aof.active() && !logs_effects_)
-    parts_.aof.append_replicated(begin, db_before, primary.db);
+  if (changed && !logs_effects_) parts_.disk.append_replicated(begin, db_before, primary.db);
   if (core_.commits.enabled) {
     const Replication& replication = core_.replication;
     if (!changed) core_.commits.skip(replication.offset_of(begin), replication.offset());
@@ -67,7 +66,7 @@ bool PrimaryStream::admit(Client& primary, const Pending& p) {
   if (p.command == nullptr) return true;
   logs_effects_ =
       (logs_effects_ && primary.transaction != nullptr) ||
-      (parts_.aof.active() && core_.is_replica() && depends_on_receiver(core_, *p.command, p.args()));
+      (parts_.disk.active() && core_.is_replica() && depends_on_receiver(core_, *p.command, p.args()));
   Replication& replication = core_.replication;
   if (p.command->db_args == DbArgs::kSelect) {
     int64_t db = -1;
@@ -109,7 +108,7 @@ void PrimaryStream::acknowledge() {
   if (primary == nullptr || primary->flags.close_asap) return;
   std::string text;
   AofCommands out(&text);
-  const std::optional<AofWriter::Position> durable = parts_.aof.durable();
+  const std::optional<AofWriter::Position> durable = parts_.disk.durable();
   const CommitOffsets& commits = core_.commits;
   const bool awaits = commits.enabled && commits.awaited > commits.committed();
   const bool opts_out = core_.settings.replica_priority == 0;

@@ -10,16 +10,16 @@
 
 namespace kvasir {
 
-class AofWriter;
 class Committer;
+class DiskLog;
 class Propagator;
 class ReplicationLog;
 
 class PrimaryStream {
  public:
   struct Parts {
-    AofWriter& aof;
     Committer& committer;
+    DiskLog& disk;
     Propagator& propagator;
     ReplicationLog& stream;
   };

@@ -9,9 +9,9 @@
 #include "engine/cluster/slot_export.h"
 #include "engine/cluster/slot_sweeper.h"
 #include "engine/dispatcher.h"
+#include "engine/persistence/disk_log.h"
 #include "engine/replication/committer.h"
 #include "engine/stats/command_stats.h"
-#include "persist/aof/aof_writer.h"
 #include "replog/replication_log.h"
 #include "state/core.h"
 
@@ -60,7 +60,7 @@ void Propagator::propagate_effects(const Call& call, bool changed) {
   const Propagation& p = call.effects;
   Execution& execution = call.execution;
   const ReplicationLog& stream = parts_.stream;
-  const bool unread = p.replicas_only() && stream.readers() == (parts_.aof.active() ? 1U : 0U);
+  const bool unread = p.replicas_only() && stream.readers() == (parts_.disk.active() ? 1U : 0U);
   const bool itself = (changed || (p.forced() && !unread)) && !p.suppressed() && !p.rewritten();
   const size_t count = p.items_before().size() + p.items().size() + (itself || p.rewritten() ? 1 : 0);
   if (count == 0) return;
@@ -166,7 +166,7 @@ void Propagator::record_control(std::span<const Slice> argv) {
 }
 
 void Propagator::append(int db, std::span<const Slice> argv, uint8_t targets, Slice encoded) {
-  AofWriter& aof = parts_.aof;
+  DiskLog& disk = parts_.disk;
   ReplicationLog& stream = parts_.stream;
   if (targets == kToNobody) return;
   if (log_state_ != LogState::kOpen && targets != kToReplicas) [[unlikely]] {
@@ -175,19 +175,17 @@ void Propagator::append(int db, std::span<const Slice> argv, uint8_t targets, Sl
   }
   if (core_.is_replica()) [[unlikely]] {
     // A replica's own writes and evictions are local: its replicas get the primary's log unchanged.
-    if (aof.active() && (targets & kToAof) != 0) aof.insert(db, argv);
+    if ((targets & kToAof) != 0) disk.insert(db, argv);
     return;
   }
   if (parts_.exports.any() && targets != kToReplicas && db >= 0) [[unlikely]]
     parts_.exports.changed(db, slot_of_command(core_, db, argv), argv);
   if (!stream.active()) return;
-  if (targets == kToAof) [[unlikely]] {
-    if (aof.active()) aof.insert(db, argv);
-    return;
-  }
+  if (targets == kToAof) [[unlikely]]
+    return disk.insert(db, argv);
   const uint64_t begin = encoded.empty() ? stream.append(db, argv) : stream.append_encoded(db, encoded);
   core_.replication.count_command();
-  if (aof.active() && targets != kToReplicas) aof.append(begin, db);
+  if (targets != kToReplicas) disk.append(begin, db);
 }
 
 bool Propagator::failing_over() const {
@@ -224,7 +222,7 @@ bool Propagator::persist() {
 }
 
 bool Propagator::is_durable(const WaitsForReplicas& what) const {
-  return parts_.aof.is_durable({what.offset, what.aof_inserts});
+  return parts_.disk.is_durable({what.offset, what.aof_inserts});
 }
 
 }  // namespace kvasir

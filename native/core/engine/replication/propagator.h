@@ -1,4 +1,4 @@
-// The only writer of local changes to the replication log, the AOF and slot exports.
+// The only writer of local changes to the replication log, the AOF or journal, and slot exports.
 //
 // A command at the top level is appended when it returns. The effects of a transaction or script, and keys
 // that expire during any command, collect in the execution's EffectGroup and are appended together when it
@@ -17,6 +17,7 @@ namespace kvasir {
 class AofWriter;
 class CommandStats;
 class Committer;
+class DiskLog;
 class Dispatcher;
 class ReplicationLog;
 class SlotExports;
@@ -27,6 +28,7 @@ class Propagator {
   struct Parts {
     AofWriter& aof;
     Committer& committer;
+    DiskLog& disk;
     Dispatcher& dispatcher;
     SlotExports& exports;
     CommandStats& stats;

@@ -106,6 +106,8 @@ DirectClients::Outcome DirectClients::execute(Connection& c, const Request& requ
 
 DirectClients::Outcome DirectClients::commit(Connection& c) {
   if (!reactor_.commit()) return {OutcomeKind::kClosed};
+  if (engine_.held.awaits_journal(c)) [[unlikely]]
+    engine_.journal.finish_writes();
   // In a cluster, this also closes a client whose write has outlasted the lease.
   if (reactor_.writer_.has_queued() || engine_.core.keyspace.clustered()) [[unlikely]] {
     c.out.settle();

@@ -57,10 +57,6 @@ void aof_write_time(std::string* out, int64_t second) {
   out->append("#TS:").append(std::to_string(second)).append("\r\n");
 }
 
-void aof_write_offset(std::string* out, int64_t replication_offset) {
-  out->append("#OFFSET:").append(std::to_string(replication_offset)).append("\r\n");
-}
-
 void aof_write_select(AofCommands& out, int db) {
   out.begin(2);
   out.arg(Slice("SELECT"));

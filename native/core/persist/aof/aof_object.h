@@ -96,7 +96,6 @@ class AofBatches {
 
 // Writes a timestamp annotation (Unix time) for the commands that follow.
 void aof_write_time(std::string* out, int64_t second);
-void aof_write_offset(std::string* out, int64_t replication_offset);
 void aof_write_select(AofCommands& out, int db);
 // Writes FUNCTION LOAD for a function library.
 void aof_write_library(AofCommands& out, Slice source);

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/hashing/crc64.h"
+#include "persist/aof/aof_annotations.h"
 #include "persist/aof/aof_object.h"
 
 namespace kvasir {
@@ -51,12 +53,13 @@ void AofQueue::add_timestamp(int64_t second) {
   pending_second_ = second;
 }
 
-void AofQueue::add_offset(int64_t replication_offset) {
+void AofQueue::add_offset(int64_t replication_offset, const ReplicationLog::Reader& log) {
   if (ends_with_offset_ && !empty()) return;
-  close_range();
+  const uint64_t crc = checksum(0, log, summed_bytes_);
   const size_t begin = text_.size();
-  aof_write_offset(&text_, replication_offset);
+  aof_write_batch_end(&text_, {.length = piece_bytes_ - summed_bytes_, .crc = crc}, replication_offset);
   add_text(begin);
+  summed_bytes_ = piece_bytes_;
   ends_with_offset_ = true;
 }
 
@@ -95,34 +98,64 @@ void AofQueue::add_text(size_t begin) {
   }
 }
 
-AofQueue::Written AofQueue::write(int fd, const ReplicationLog::Reader& log) {
+template <class Visit>
+void AofQueue::for_each_part(const ReplicationLog::Reader& log, const Visit& visit) {
   close_range();
-  Written written;
   // Reads through a second reader, `cursor`. `log` does not advance, so the blocks that `cursor` has passed
   // stay allocated.
   ReplicationLog::Reader cursor(log, log.offset());
-  iovec iov[kAofIovecs];
-  int count = 0;
   for (const Piece& piece : pieces_) {
-    for (uint64_t at = piece.begin; at < piece.end; at += iov[count++].iov_len) {
-      if (count == kAofIovecs && !write_iovecs(fd, iov, std::exchange(count, 0), &written)) return written;
+    iovec part{};
+    for (uint64_t at = piece.begin; at < piece.end; at += part.iov_len) {
       if (piece.in_log) {
         CHECK(at >= cursor.offset());
         cursor.consume(at - cursor.offset());
-        const int found = cursor.peek(&iov[count], 1, 0, piece.end - at);
+        const int found = cursor.peek(&part, 1, 0, piece.end - at);
         CHECK(found == 1);
       } else {
-        iov[count] = {text_.data() + at, piece.end - at};
+        part = {text_.data() + at, piece.end - at};
       }
+      if (!visit(Slice(static_cast<const char*>(part.iov_base), part.iov_len))) return;
     }
   }
+}
+
+AofQueue::Written AofQueue::write(int fd, const ReplicationLog::Reader& log, Slice prefix) {
+  Written written;
+  iovec iov[kAofIovecs];
+  int count = 0;
+  const auto add = [&](Slice part) {
+    if (count == kAofIovecs && !write_iovecs(fd, iov, std::exchange(count, 0), &written)) return false;
+    iov[count++] = {const_cast<char*>(part.data), part.size};
+    return true;
+  };
+  if (!prefix.empty()) add(prefix);
+  for_each_part(log, add);
   write_iovecs(fd, iov, count, &written);
   return written;
+}
+
+uint64_t AofQueue::checksum(uint64_t crc, const ReplicationLog::Reader& log, uint64_t skip) {
+  for_each_part(log, [&](Slice part) {
+    const size_t skipped = std::min<uint64_t>(skip, part.size);
+    skip -= skipped;
+    crc = crc64(crc, part.data + skipped, part.size - skipped);
+    return true;
+  });
+  return crc;
+}
+
+void AofQueue::copy_to(std::string* out, const ReplicationLog::Reader& log) {
+  for_each_part(log, [out](Slice part) {
+    out->append(part.data, part.size);
+    return true;
+  });
 }
 
 void AofQueue::consume(uint64_t bytes) {
   CHECK(bytes <= piece_bytes_);
   piece_bytes_ -= bytes;
+  summed_bytes_ -= std::min(summed_bytes_, bytes);
   if (piece_bytes_ == 0) {
     pieces_.clear();
     text_.clear();

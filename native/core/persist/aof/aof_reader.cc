@@ -5,10 +5,8 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <span>
-#include <string_view>
 
-#include "base/math/numbers.h"
+#include "base/hashing/crc64.h"
 #include "base/memory/alloc.h"
 #include "base/system/file_size.h"
 #include "base/system/scratch_file.h"
@@ -19,16 +17,8 @@ namespace {
 constexpr size_t kBufferBytes = 256 * 1024;
 // More digits than any valid length has.
 constexpr size_t kMaxDigits = 18;
+}  // namespace
 
-// The number in a line `#OFFSET:n`. Negative for any other annotation.
-int64_t annotated_offset(std::string_view line) {
-  constexpr std::string_view kPrefix = "#OFFSET:";
-  if (!line.starts_with(kPrefix) || !line.ends_with("\r\n")) return -1;
-  int64_t offset = -1;
-  return parse_i64({line.data() + kPrefix.size(), line.size() - kPrefix.size() - 2}, &offset) ? offset : -1;
-}
-
-// Where the zeros at the end of a regular file begin, at `begin` or later. Overwrites `buffer`.
 std::optional<uint64_t> find_zero_tail(int fd, uint64_t begin, std::span<char> buffer) {
   const uint64_t size = regular_file_size(fd).value_or(0);
   uint64_t end = size;
@@ -45,10 +35,10 @@ std::optional<uint64_t> find_zero_tail(int fd, uint64_t begin, std::span<char> b
   }
   return end < size ? std::optional(end) : std::nullopt;
 }
-}  // namespace
 
-AofReader::AofReader(int fd, uint64_t offset)
+AofReader::AofReader(int fd, uint64_t offset, Options options)
     : fd_(fd),
+      options_(options),
       buf_(static_cast<char*>(mem_alloc(kBufferBytes))),
       cap_(kBufferBytes),
       offset_(offset),
@@ -81,15 +71,42 @@ AofReader::Line AofReader::length(size_t* at, char prefix, uint64_t* out) const 
   return Line::kWhole;
 }
 
+std::optional<uint64_t> AofReader::checksum_of(uint64_t begin, uint64_t end) const {
+  uint64_t crc = 0;
+  std::vector<char> part;
+  for (; begin < std::min(end, offset_); begin += part.size()) {
+    part.resize(std::min<uint64_t>(kBufferBytes, std::min(end, offset_) - begin));
+    if (!transfer_all(::pread, fd_, part.data(), part.size(), begin)) return std::nullopt;
+    crc = crc64(crc, part.data(), part.size());
+  }
+  return begin == end ? crc : crc64(crc, buf_ + (begin - offset_), end - begin);
+}
+
+bool AofReader::read_annotation(std::string_view line) {
+  const uint64_t begin = offset(), end = begin + line.size();
+  if (const std::optional<BatchSum> sum = parse_batch_sum(line)) {
+    sum_ = *sum;
+    sum_begin_ = begin;
+    sum_end_ = end;
+    return true;
+  }
+  if (options_.verifies && begin == sum_end_ && is_offset_annotation(line)) {
+    if (sum_.length > sum_begin_) return false;
+    const std::optional<uint64_t> crc = checksum_of(sum_begin_ - sum_.length, sum_begin_);
+    if (!crc || crc64(*crc, line.data(), line.size()) != sum_.crc) return false;
+  }
+  if (const std::optional<int64_t> annotated = parse_offset(line)) last_annotation_ = {*annotated, end};
+  return true;
+}
+
 AofReader::Next AofReader::next(std::vector<Slice>* argv) {
   wanted_ = 0;
   while (pos_ < size_ && buf_[pos_] == '#') {
     const size_t most = std::min(size_ - pos_, kLineMax);
     const auto* end = static_cast<const char*>(memchr(buf_ + pos_, '\n', most));
     if (end == nullptr) return most == kLineMax ? Next::kBadFormat : Next::kMore;
-    const int64_t annotated = annotated_offset({buf_ + pos_, end + 1});
+    if (!read_annotation({buf_ + pos_, end + 1})) return Next::kDamaged;
     pos_ = static_cast<size_t>(end + 1 - buf_);
-    if (annotated >= 0) last_annotation_ = {annotated, offset()};
   }
   if (pos_ == size_) return Next::kMore;
   const size_t before = argv->size();
@@ -127,8 +144,8 @@ AofReader::Refill AofReader::refill() {
   offset_ += pos_;
   pos_ = 0;
   size_ = rest;
-  const uint64_t readable = zero_tail_.value_or(UINT64_MAX) - offset_ - size_;
-  if (readable == 0) return Refill::kTorn;
+  const uint64_t readable = std::min(zero_tail_.value_or(UINT64_MAX), options_.end) - offset_ - size_;
+  if (readable == 0) return offset_ == options_.end ? Refill::kEnd : Refill::kTorn;
   if (rest == cap_ || wanted_ > cap_) {
     // Double the buffer, or grow it to the command's size if the file is that long.
     const uint64_t size = regular_file_size(fd_).value_or(0);

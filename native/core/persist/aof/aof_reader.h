@@ -12,11 +12,17 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
+#include <string_view>
 #include <vector>
 
 #include "base/strings/slice.h"
+#include "persist/aof/aof_annotations.h"
 
 namespace kvasir {
+
+// Where the zeros at the end of a regular file begin, at `begin` or later. Overwrites `buffer`.
+std::optional<uint64_t> find_zero_tail(int fd, uint64_t begin, std::span<char> buffer);
 
 class AofReader {
  public:
@@ -24,6 +30,7 @@ class AofReader {
     kCommand,
     kMore,       // call refill(); a command or a line may have begun
     kBadFormat,  // not a valid command
+    kDamaged,    // the bytes before offset() do not match their checksum (aof_annotations.h)
   };
   enum class Refill : uint8_t {
     kMore,   // there are new bytes
@@ -32,8 +39,14 @@ class AofReader {
     kError,  // errno
   };
 
+  struct Options {
+    uint64_t end = UINT64_MAX;  // the file offset at which to stop
+    bool verifies = true;       // false: the file is an excerpt, to which its checksums do not apply
+  };
+
   // Reads fd from `offset` on. The destructor closes it.
-  AofReader(int fd, uint64_t offset);
+  AofReader(int fd, uint64_t offset) : AofReader(fd, offset, {}) {}
+  AofReader(int fd, uint64_t offset, Options options);
   ~AofReader();
   AofReader(const AofReader&) = delete;
   AofReader& operator=(const AofReader&) = delete;
@@ -60,8 +73,13 @@ class AofReader {
   enum class Line : uint8_t { kWhole, kMore, kBad };
   // Reads "<prefix><digits>\r\n" at *at.
   Line length(size_t* at, char prefix, uint64_t* out) const;
+  // Takes note of the annotation at offset(). False: it ends a damaged batch.
+  bool read_annotation(std::string_view line);
+  // Empty if the file cannot be read again.
+  [[nodiscard]] std::optional<uint64_t> checksum_of(uint64_t begin, uint64_t end) const;
 
   int fd_;
+  const Options options_;
   char* buf_ = nullptr;
   size_t cap_ = 0;
   size_t size_ = 0;      // bytes of the file in buf_
@@ -71,6 +89,9 @@ class AofReader {
   // The file offset from which there are only zeros.
   std::optional<uint64_t> zero_tail_;
   OffsetAnnotation last_annotation_;
+  // The last checksum annotation, and the file offsets of its line.
+  BatchSum sum_;
+  uint64_t sum_begin_ = 0, sum_end_ = UINT64_MAX;
 };
 
 }  // namespace kvasir

@@ -110,7 +110,7 @@ void AofWriter::note_time(int64_t second) {
 void AofWriter::note_offset() {
   if (!active()) return;
   if (const std::optional<int64_t> offset = listener_->aof_replication_offset())
-    current_.queue.add_offset(*offset);
+    current_.queue.add_offset(*offset, *reader_);
 }
 
 uint64_t AofWriter::waiting() const {

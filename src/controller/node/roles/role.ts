@@ -48,7 +48,7 @@ export class Role {
   get report(): Report {
     const { data } = this.world;
     const { local, myself } = this.store;
-    const stoppedIn = this.stance.kind === 'waiting' ? this.stance.term : 0;
+    const stoppedIn = this.stance.kind === 'waiting' && !data.awaitsCopy?.() ? this.stance.term : 0;
     const counts = local.copy.shard === myself?.shard && !data.hasDiverged();
     return { stoppedIn, ...(counts ? rankOf(local.copy, data.offset()) : NO_RANK) };
   }
@@ -91,6 +91,8 @@ export class Role {
     } else if (!shard.led) {
       this.#wait(shard.term);
       this.#mayLackWrites = store.copy.kind !== 'complete' || !holdersOf(shard).includes(store.id);
+    } else if (shard.primary === store.id && this.world.data.awaitsCopy?.()) {
+      this.#wait(0);
     } else {
       const key = `${cluster} ${generation.id} ${shard.id} ${shard.term} ${myself.incarnation}`;
       if (key !== this.#key) this.#begin(key, shard);

@@ -1,0 +1,422 @@
+/**
+ * The journal of a server: the writes since its snapshot (docs/internals/journal.md).
+ *
+ * rules.ts decides, replay.ts loads it, and native/core/persist/journal/journal_writer.h writes its segments.
+ */
+import { dirname } from 'node:path';
+import { toUtf8 } from '../../base/bytes.js';
+import type { InfoField } from '../../base/info-field.js';
+import type { Log } from '../../base/log.js';
+import type { Config } from '../../config/config.js';
+import type { NativeServer } from '../../native/addon.js';
+import type { JournalFailure } from '../../native/journal.js';
+import { snapshotPathOf } from '../choice/facts.js';
+import { monotonicSeconds } from '../effects.js';
+import { sizeOf } from '../file-contents.js';
+import { keepUnloaded, UNLOADED } from '../unloaded-files.js';
+import { positionOfSnapshot } from './chain.js';
+import { accessLike, deleteFiles, measureSpace, syncFiles, WatchedFile } from './journal-files.js';
+import type { Replay } from './replay.js';
+import {
+  type JournalEffect,
+  type JournalEvent,
+  journalStep,
+  type Mode,
+  NO_JOURNAL,
+  type PauseCause,
+  type Position,
+  positionAt,
+  type SaveOutcome,
+  type Segment,
+  segmentsOf,
+} from './rules.js';
+import { formatHeader, newSegmentId, segmentName, segmentPath, segmentPaths } from './segment-files.js';
+import { lacksRoom, nextCheckAfter, type Space } from './space.js';
+
+export interface JournalDependencies {
+  readonly config: Config;
+  readonly log: Log;
+  readonly native: NativeServer;
+  /** The server is in a group or in durable mode. */
+  readonly isDurable: () => boolean;
+  /** Whether this server has the lock of that snapshot. No other may change its segments. */
+  readonly holdsLock: (snapshot: string) => boolean;
+  /** The database that the replication log has selected. */
+  readonly streamDb: () => number;
+  /** The data are whole, and no snapshot is being written. */
+  readonly maySave: () => boolean;
+  /** Starts a background save whose failure stops no writes. */
+  readonly save: () => void;
+}
+
+/** A save to `dbfilename`, as the journal sees it. */
+export interface JournalAtSave {
+  /** For the snapshot's header. Null: no segment will continue it. */
+  readonly position: Position | null;
+  end(outcome: SaveOutcome): void;
+}
+
+const CAUSE_OF_FAILURE: Record<JournalFailure, PauseCause> = {
+  none: 'unlogged-change',
+  write: 'write-failed',
+  sync: 'sync-failed',
+  slow: 'slow-write',
+  deleted: 'segment-deleted',
+};
+
+/** Null: the cause is routine, and the log has a line of its own for it. */
+const WARNINGS: Record<PauseCause, string | null> = {
+  start: null,
+  'turned-on': null,
+  'unlogged-change': null,
+  'full-sync': null,
+  'failed-reload': 'DEBUG has failed to load the data again',
+  'write-failed': 'a write to it has failed',
+  'sync-failed': 'an fsync has failed',
+  'slow-write': 'a write to it took more than a second',
+  'segment-deleted': 'one of its files has been deleted',
+  'disk-space': 'the next snapshot needs the free disk space',
+  'names-changed': 'dir or dbfilename has changed',
+  'snapshot-lost': 'the snapshot has been deleted or replaced',
+};
+
+export class Journal {
+  readonly #deps: JournalDependencies;
+  #state = NO_JOURNAL;
+  /** Between the load and the end of the server. */
+  #isServing = false;
+  /** The snapshot that this server has last loaded or installed. */
+  #watched: WatchedFile | null = null;
+  /** The snapshot whose journal the start could not replay, until that is in `unloaded/`. */
+  #rejected: string | null = null;
+  #lastHeaderTime = 0;
+  /** The monotonic second and the journal's size at the last look at its files. */
+  #checked = { second: -1, size: -1 };
+
+  constructor(deps: JournalDependencies) {
+    this.#deps = deps;
+    let snapshot = this.#snapshot;
+    deps.config.onChange(() => {
+      if (this.#snapshot !== snapshot) this.pause('names-changed');
+      snapshot = this.#snapshot;
+      if (this.#isServing) this.#followSettings();
+    });
+  }
+
+  /** It is live or paused. */
+  get isOn(): boolean {
+    return this.#state.mode.kind !== 'off';
+  }
+
+  get isLive(): boolean {
+    return this.#state.mode.kind === 'live';
+  }
+
+  get #snapshot(): string {
+    return snapshotPathOf(this.#deps.config);
+  }
+
+  /** Those beside the present snapshot that have a file. */
+  get #writtenSegments(): Segment[] {
+    const snapshot = this.#snapshot;
+    return segmentsOf(this.#state).filter((segment) => segment.snapshot === snapshot && segment.length > 0);
+  }
+
+  get #size(): number {
+    return this.#writtenSegments.reduce((sum, { length }) => sum + length, 0);
+  }
+
+  infoFields(): InfoField[] {
+    const { mode, open } = this.#state;
+    const { size, unwritten } = this.#deps.native.journal.state();
+    return [
+      ['journal_status', mode.kind],
+      ['journal_paused', Number(mode.kind === 'paused')],
+      ['journal_pause_cause', mode.kind === 'paused' ? mode.cause : 'none'],
+      ['journal_size', this.#size + (open === null ? 0 : size - open.length)],
+      ['journal_buffer_length', unwritten],
+    ];
+  }
+
+  // ------------------------------------------------------------------ the start
+
+  /**
+   * Called once the snapshot's journal has been replayed, or before the snapshot is loaded if it has none. From here on the
+   * journal collects the deletions of expired keys. `needsSave`: the next start might not load this snapshot.
+   */
+  adopt(replay: Replay, needsSave: boolean): void {
+    const { holdsLock, log, native } = this.#deps;
+    const snapshot = this.#snapshot;
+    if (replay.kind === 'rejected') this.#rejected = snapshot;
+    const chain = replay.kind === 'found' ? replay.chain : null;
+    const links = chain?.links.map(({ id, findings }) => ({ id, snapshot, length: findings.end, saves: -1 }));
+    this.#step({ type: 'replayed', chain: links ?? [] });
+    this.#lastHeaderTime = chain?.time ?? 0;
+    const damaged = chain?.damaged.map((id) => toUtf8(segmentName(snapshot, id))) ?? [];
+    if (damaged.length > 0) {
+      log.warning(
+        `WARNING: The journal is damaged in ${damaged.join(' and ')}, so the writes after that place are missing. ` +
+          `Its files will be kept in ${UNLOADED}/.`,
+      );
+      if (holdsLock(snapshot)) keepUnloaded(dirname(snapshot), { linked: segmentPaths(snapshot) }, log);
+      else this.#rejected = snapshot;
+    }
+    this.#setAsideRejected();
+    if (!this.#isWanted) return;
+    this.#turnOn('start');
+    if (chain === null || needsSave || damaged.length > 0) return;
+    if (!syncFiles(dirname(snapshot), [snapshot, ...this.#pathsOf(links!)])) return;
+    this.#sweep(snapshot, links!);
+    this.#step({ type: 'loaded', position: chain.position, snapshot, id: newSegmentId() });
+    native.journal.setDeferred(true);
+  }
+
+  /** The load has ended, and the replication position is restored. */
+  start(): void {
+    this.#isServing = true;
+    this.#deps.native.journal.setDeferred(false);
+    if (this.#isWanted && !this.isOn) this.#turnOn('start');
+    this.#followSettings();
+  }
+
+  #setAsideRejected(): void {
+    const snapshot = this.#rejected;
+    if (snapshot === null || !this.#deps.holdsLock(snapshot)) return;
+    this.#rejected = null;
+    keepUnloaded(dirname(snapshot), { snapshot, moved: segmentPaths(snapshot) }, this.#deps.log);
+  }
+
+  // ------------------------------------------------------------------ on and off
+
+  /** By `journal` and `save`, the operator wants the writes since the last save on the disk. */
+  get #isAllowed(): boolean {
+    const { config } = this.#deps;
+    return config.bool('journal') && config.value('save').length > 0;
+  }
+
+  get #isWanted(): boolean {
+    const { config, isDurable } = this.#deps;
+    return this.#isAllowed && !config.bool('appendonly') && config.directory.scratch === null && !isDurable();
+  }
+
+  #turnOn(cause: 'start' | 'turned-on'): void {
+    this.#watched = new WatchedFile(this.#snapshot);
+    this.#step({ type: 'turned-on', cause });
+  }
+
+  #followSettings(): void {
+    const { config, native } = this.#deps;
+    if (this.#isWanted && !this.isOn) this.#turnOn('turned-on');
+    // Until its first base, an AOF that takes over still needs the journal.
+    const discards = !this.#isAllowed && !config.bool('appendonly');
+    if (!this.#isWanted && (this.isOn || discards)) this.#step({ type: 'turned-off', discards });
+    native.journal.setHasLocalLog(this.isOn || config.bool('appendonly'));
+  }
+
+  /** A shutdown step, after the final save. `discards`: the operator has asked for none. */
+  shutDown(discards: boolean): void {
+    if (discards && !this.#state.hasLastSaveFailed) this.#step({ type: 'turned-off', discards });
+    this.close();
+  }
+
+  /** Syncs the acknowledged writes and keeps the files, however the server ends. */
+  close(): void {
+    if (this.#isServing) this.#deps.native.journal.sync();
+    this.#isServing = false;
+    this.#step({ type: 'turned-off', discards: false });
+  }
+
+  // ------------------------------------------------------------------ changes that it cannot follow
+
+  pause(cause: PauseCause, detail = ''): void {
+    this.#step({ type: 'paused', cause }, detail);
+  }
+
+  /** A full sync has succeeded. `isOnDisk`: the snapshot has exactly its data. */
+  synced(isOnDisk: boolean): void {
+    const snapshot = this.#snapshot;
+    const position = isOnDisk && this.isOn ? positionOfSnapshot(snapshot) : null;
+    if (position === null) this.#step({ type: 'synced-diskless' });
+    else this.#step({ type: 'loaded', position, snapshot, id: newSegmentId() });
+  }
+
+  /** A received snapshot or the base of an AOF has durably become the newest data beside this snapshot. */
+  superseded(snapshot: string): void {
+    this.#setAsideRejected();
+    this.#watched = new WatchedFile(snapshot);
+    this.#step({ type: 'superseded', snapshot });
+  }
+
+  /** Called before any file replaces the snapshot, with its lock held. */
+  beforeReplace(): void {
+    this.#setAsideRejected();
+  }
+
+  // ------------------------------------------------------------------ saves
+
+  /** `isFlushing`: FLUSHALL has emptied the server, and is not in the log yet. */
+  beginSave(isFlushing: boolean): JournalAtSave {
+    const { native } = this.#deps;
+    const snapshot = this.#snapshot;
+    this.beforeReplace();
+    native.journal.endSegment(isFlushing);
+    this.#observeWriter();
+    const effects = this.#step({
+      type: 'save-began',
+      snapshot,
+      id: newSegmentId(),
+      randomPosition: positionAt(newSegmentId(), 0),
+      isPartial: native.aof.state().nested,
+    });
+    const end = (reported: SaveOutcome): void => {
+      const outcome = reported === 'renamed' && syncFiles(dirname(snapshot), []) ? 'durable' : reported;
+      if (outcome === 'durable' || outcome === 'renamed') this.#watched = new WatchedFile(snapshot);
+      this.#observeWriter();
+      this.#step({ type: 'save-ended', outcome, now: monotonicSeconds() });
+    };
+    return { position: effects.find((effect) => effect.type === 'position')?.position ?? null, end };
+  }
+
+  /** Blocks until every write is on the disk. False: the journal is not live. */
+  sync(): boolean {
+    return this.isLive && this.#deps.native.journal.sync();
+  }
+
+  // ------------------------------------------------------------------ while it runs
+
+  /** Called from the cron. */
+  tick(): void {
+    if (!this.#isServing || !this.isOn) return;
+    this.#followSettings();
+    this.#observeWriter();
+    const [second, size] = [monotonicSeconds(), this.#size];
+    const { mode, retry } = this.#state;
+    // An idle journal loses nothing, whatever happens to its files.
+    const isDue = mode.kind === 'paused' ? mode.savesItself : size !== this.#checked.size || retry.count > 0;
+    if (!isDue || second === this.#checked.second) return;
+    const space = this.#checkFiles();
+    if (!this.#deps.maySave()) return;
+    this.#checked = { second, size };
+    this.#step({ type: 'idle', now: second, space });
+  }
+
+  /** Handles the event `journal`, which may come during a script. The next tick() may start a save. */
+  onReport(): void {
+    this.#observeWriter();
+    if (this.#state.open !== null) this.#checkFiles();
+  }
+
+  #observeWriter(): void {
+    if (this.#state.open === null) return;
+    const { isActive, failure, error, size } = this.#deps.native.journal.state();
+    this.#step({ type: 'written', length: size });
+    if (!isActive) this.pause(CAUSE_OF_FAILURE[failure], error);
+  }
+
+  /** Pauses the journal if its files are no longer those that it left, or it takes too much space. */
+  #checkFiles(): Space {
+    const { open, save } = this.#state;
+    const snapshot = this.#snapshot;
+    const space = measureSpace(snapshot, this.#size);
+    this.#checked.second = -1;
+    // A running save is about to replace both.
+    if (save === null && (this.#watched?.path !== snapshot || this.#watched.hasChanged))
+      this.pause('snapshot-lost');
+    else if (save === null && this.isLive && this.#lacksSegment) this.pause('segment-deleted');
+    else if (open !== null && lacksRoom(space)) this.pause('disk-space');
+    else if (open !== null) this.#deps.native.journal.setReportAt(open.length + nextCheckAfter(space));
+    return space;
+  }
+
+  get #lacksSegment(): boolean {
+    // The writer's thread may have yet to create one.
+    if (this.#deps.native.journal.state().unwritten > 0) return false;
+    return this.#pathsOf(this.#writtenSegments).some((path) => sizeOf(path) === undefined);
+  }
+
+  // ------------------------------------------------------------------ effects
+
+  #step(event: JournalEvent, detail = ''): readonly JournalEffect[] {
+    const before = this.#state.mode;
+    const { state, effects } = journalStep(this.#state, event);
+    this.#state = state;
+    if (state.mode !== before) this.#logChange(before, state.mode, detail);
+    for (const effect of effects) this.#apply(effect);
+    if (this.isLive && before.kind !== 'live') this.#deps.native.journal.markLive();
+    return effects;
+  }
+
+  #logChange(before: Mode, mode: Mode, detail: string): void {
+    const { log } = this.#deps;
+    const causeBefore = before.kind === 'paused' ? before.cause : null;
+    if (mode.kind === 'live' && causeBefore !== null && causeBefore !== 'start')
+      log.notice('The journal has resumed, so a crash loses no writes.');
+    if (mode.kind !== 'paused' || mode.cause === causeBefore || mode.cause === 'start') return;
+    const warning = WARNINGS[mode.cause];
+    if (warning === null) {
+      log.notice(`The journal is paused until the next snapshot (${mode.cause}).`);
+      return;
+    }
+    log.warning(
+      `WARNING: The journal is paused, because ${warning}${detail && ` (${detail})`}. A crash loses the writes from now on, until ` +
+        (mode.savesItself
+          ? 'a save succeeds. The server retries by itself.'
+          : 'the next save. Send BGSAVE to resume.'),
+    );
+  }
+
+  #apply(effect: JournalEffect): void {
+    const { log, native } = this.#deps;
+    switch (effect.type) {
+      case 'open':
+        this.#openSegment(effect.id, effect.follows);
+        break;
+      case 'close':
+        native.journal.stop();
+        break;
+      case 'delete':
+        deleteFiles(this.#pathsOf(effect.segments), log);
+        for (const dir of new Set(effect.segments.map(({ snapshot }) => dirname(snapshot))))
+          syncFiles(dir, []);
+        break;
+      case 'sweep':
+        this.#sweep(effect.snapshot, effect.kept);
+        break;
+      case 'save':
+        this.#deps.save();
+        break;
+      case 'position':
+        break;
+    }
+  }
+
+  #openSegment(id: string, follows: Position): void {
+    const { native, streamDb } = this.#deps;
+    const snapshot = this.#snapshot;
+    // The order of segments must survive a clock that goes back.
+    this.#lastHeaderTime = Math.max(Date.now(), this.#lastHeaderTime + 1);
+    native.journal.beginSegment({
+      directory: dirname(snapshot),
+      name: segmentName(snapshot, id),
+      id,
+      header: formatHeader(id, { follows, time: this.#lastHeaderTime }),
+      streamDb: streamDb(),
+      ...accessLike(snapshot),
+    });
+    // The first batch leads to a measurement of the space.
+    native.journal.setReportAt(1);
+  }
+
+  #pathsOf(segments: readonly Segment[]): string[] {
+    return segments.map(({ snapshot, id }) => segmentPath(snapshot, id));
+  }
+
+  #sweep(snapshot: string, kept: readonly Segment[]): void {
+    if (!this.#deps.holdsLock(snapshot)) return;
+    const keptPaths = this.#pathsOf(kept);
+    deleteFiles(
+      segmentPaths(snapshot).filter((path) => !keptPaths.includes(path)),
+      this.#deps.log,
+    );
+  }
+}
