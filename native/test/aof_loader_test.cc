@@ -243,7 +243,7 @@ TEST(nobody_waits_and_nothing_is_propagated) {
         AofLoader::Status::kDone);
   CHECK(s.has("a"));
   CHECK_EQ(reader.pending(), 0U);
-  CHECK_EQ(s.engine.core.pubsub.topics(TopicKind::kChannel), 0U);
+  CHECK_EQ(s.engine.core.pubsub.all_topics(TopicKind::kChannel), 0U);
 }
 
 TEST(large_arguments_and_binary_ones) {

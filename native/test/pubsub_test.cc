@@ -37,7 +37,8 @@ struct Room {
   }
   ReplyArena arena;
   Pushes pushes;
-  PubSub pubsub{&pushes};
+  WholeDatabases whole;
+  PubSub pubsub{&pushes, &whole};
   std::map<uint64_t, Client*> by_id;
   std::vector<std::unique_ptr<Client>> clients;
 };
@@ -51,11 +52,11 @@ TEST(message_frames) {
   for (Client* c : {two, three}) CHECK(r.pubsub.subscribe(c, TopicKind::kChannel, "ch"));
   CHECK(!r.pubsub.subscribe(two, TopicKind::kChannel, "ch"));
   CHECK(r.pubsub.subscribe(three, TopicKind::kPattern, "c?"));
-  CHECK_EQ(r.pubsub.publish("ch", "hi", nullptr, false), size_t{3});
+  CHECK_EQ(r.pubsub.publish(0, "ch", "hi", nullptr, false), size_t{3});
   CHECK_EQ(r.read(two), std::string("*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$2\r\nhi\r\n"));
   CHECK_EQ(r.read(three), std::string(">3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$2\r\nhi\r\n"
                                       ">4\r\n$8\r\npmessage\r\n$2\r\nc?\r\n$2\r\nch\r\n$2\r\nhi\r\n"));
-  CHECK_EQ(r.pubsub.publish("ch", "hi", nullptr, true), size_t{0});
+  CHECK_EQ(r.pubsub.publish(0, "ch", "hi", nullptr, true), size_t{0});
 }
 
 TEST(frames_are_shared) {
@@ -66,11 +67,11 @@ TEST(frames_are_shared) {
     r.pubsub.subscribe(all.back(), TopicKind::kChannel, "ch");
   }
   const char* before = r.arena.shared().position();
-  r.pubsub.publish("ch", "small", nullptr, false);
+  r.pubsub.publish(0, "ch", "small", nullptr, false);
   CHECK(r.arena.shared().position() - before < 100);
   // A long message is held once, by references; what is left of a turn stays right after the arena is reset.
   StrBuf* const message = StrBuf::copy_of(std::string(100000, 'm'));
-  r.pubsub.publish("ch", message->slice(), message, false);
+  r.pubsub.publish(0, "ch", message->slice(), message, false);
   CHECK_EQ(message->refs(), 101U);
   const std::string expected = bytes_of(all[0]->out);
   CHECK_EQ(expected.size(), size_t{36 + 34 + 100000 + 2});
@@ -93,7 +94,7 @@ TEST(messages_in_a_row_are_one_range) {
   Client* subscriber = r.client();
   r.pubsub.subscribe(subscriber, TopicKind::kChannel, "ch");
   for (int i = 0; i < 50; i++) {
-    r.pubsub.publish("ch", std::to_string(i), nullptr, false);
+    r.pubsub.publish(0, "ch", std::to_string(i), nullptr, false);
     publisher->reply.integer(1);
   }
   iovec iov[4];
@@ -113,7 +114,7 @@ TEST(own_pushes_wait_for_the_reply) {
   Client* c = r.client();
   r.pubsub.subscribe(c, TopicKind::kChannel, "ch");
   r.pushes.begin(c);
-  r.pubsub.publish("ch", "1", nullptr, false);
+  r.pubsub.publish(0, "ch", "1", nullptr, false);
   CHECK(r.pushes.unfinished);
   c->reply.integer(1);
   std::vector<Client*> lagging;
@@ -122,7 +123,7 @@ TEST(own_pushes_wait_for_the_reply) {
   // A client whose output became long is named, once the command is over.
   Client* other = r.client();
   r.pubsub.subscribe(other, TopicKind::kChannel, "ch");
-  r.pubsub.publish("ch", std::string(20000, 'x'), nullptr, false);
+  r.pubsub.publish(0, "ch", std::string(20000, 'x'), nullptr, false);
   r.pushes.end(&lagging);
   CHECK(std::find(lagging.begin(), lagging.end(), other) != lagging.end());
   r.pushes.begin(nullptr);
@@ -159,17 +160,17 @@ TEST(registry_against_a_model) {
         CHECK_EQ(r.pubsub.subscribe(c, kind, name), model[topic].insert(c).second);
     }
     const size_t here = model.contains(topic) ? model[topic].size() : 0;
-    CHECK_EQ(r.pubsub.subscribers(kind, name), here);
+    CHECK_EQ(r.pubsub.subscribers(0, kind, name), here);
     if (step % 100 != 0) continue;
     size_t topics = 0;
     for (const auto& [t, clients] : model) topics += t.first == static_cast<int>(kind) ? 1 : 0;
-    CHECK_EQ(r.pubsub.topics(kind), topics);
+    CHECK_EQ(r.pubsub.topics(0, kind), topics);
     size_t mine = 0;
     for (const auto& [t, clients] : model) mine += clients.count(c);
     CHECK_EQ(c->subscriptions == nullptr ? 0 : c->subscriptions->total(), mine);
   }
   for (const auto& c : r.clients) r.pubsub.forget(c.get());
-  for (int k = 0; k < 3; k++) CHECK_EQ(r.pubsub.topics(static_cast<TopicKind>(k)), size_t{0});
+  for (int k = 0; k < 3; k++) CHECK_EQ(r.pubsub.all_topics(static_cast<TopicKind>(k)), size_t{0});
 }
 
 TEST(keys_of_requests) {

@@ -48,7 +48,13 @@ export const NODE_USER = '@node';
 
 /** A draft has no data plane. */
 const NO_DATA_PLANE: AclOptions['native'] = {
-  acl: { setUser: () => {}, removeUser: () => {}, userOf: () => undefined, callerDatabases: () => undefined },
+  acl: {
+    setUser: () => {},
+    removeUser: () => {},
+    userOf: () => undefined,
+    callerDatabases: () => undefined,
+    isCallerOnDatabasePort: () => false,
+  },
 };
 
 const byName = (a: User | Role, b: User | Role) => (a.name < b.name ? -1 : 1);

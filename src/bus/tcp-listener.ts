@@ -9,9 +9,11 @@ export function listenTcp(
   kind: ListenerKind,
   host: string,
   port: number,
+  database?: number,
 ): ListenResult & { readonly lacksMptcp: boolean } {
   const [backlog, mark] = [config.int('tcp-backlog'), config.int('socket-mark-id')];
-  const listen = (mptcp: boolean) => native.reactor.listenTcp(host, port, backlog, mptcp, mark, kind);
+  const listen = (mptcp: boolean) =>
+    native.reactor.listenTcp(host, port, backlog, mptcp, mark, kind, database);
   const asConfigured = listen(config.bool('mptcp'));
   if (!asConfigured.familyMissing || !config.bool('mptcp')) return { ...asConfigured, lacksMptcp: false };
   const plain = listen(false);

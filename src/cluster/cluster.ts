@@ -11,6 +11,7 @@ import { hasWholeDatabases } from '../base/whole-databases.js';
 import { BusSockets } from '../bus/bus-sockets.js';
 import { frameKind } from '../bus/frames.js';
 import { Flag } from '../bus/wire/wire.js';
+import { isAnyWhole } from '../config/databases.js';
 import { groupDirectoryRefusal } from '../config/group.js';
 import { refuseDatabases } from '../controller/metadata/database-rules.js';
 import type { SlotFields } from '../native/rdb.js';
@@ -28,6 +29,7 @@ import { clusterBusOwner } from './bus-owner.js';
 import { ControlPlane, type PlaneHost, type TopologyWorld } from './control-plane.js';
 import { dataPlane } from './data-plane.js';
 import { configuredLayout, DatabaseRecord } from './database-record.js';
+import { DatabaseRoutes } from './database-routes.js';
 import type { Level, PrimaryAddress } from './gossip/world.js';
 import { ClusterMapWriter } from './map.js';
 import { Migrations } from './migration/migrations.js';
@@ -79,6 +81,8 @@ export class Cluster implements ShardNode {
   readonly #keys: BusKeys;
   readonly #map: ClusterMapWriter;
   readonly #databases: DatabaseRecord;
+  /** Null without whole databases. */
+  readonly #routes: DatabaseRoutes | null;
   readonly #plane: ControlPlane;
   replies: TopologyReplies;
   readonly migrations: Migrations;
@@ -140,6 +144,7 @@ export class Cluster implements ShardNode {
       saved?.recoveryOffset,
     );
     this.#map = new ClusterMapWriter(native);
+    this.#routes = isAnyWhole(config) ? new DatabaseRoutes(deps) : null;
     const world = this.#world();
     this.host = serverHost({ dataFiles: this.dataFiles, ...deps }, this.#hosted(world));
     this.#plane = this.#fatalOnFileError(
@@ -418,6 +423,7 @@ export class Cluster implements ShardNode {
   close(): void {
     this.host.close();
     this.ticker.stop();
+    this.#routes?.close();
     this.#keys.close();
     this.#file?.cancelSave();
     this.#sockets.end();
@@ -461,6 +467,7 @@ export class Cluster implements ShardNode {
       this.#writeMap();
       this.#notifyMigrations();
     }
+    this.#routes?.watchRelays(this.#plane.controller?.node);
     this.migrations.topologySettled();
   }
 
@@ -489,6 +496,7 @@ export class Cluster implements ShardNode {
 
   #writeMap(): void {
     this.#map.write(this.topology.view, this.#deps.config.choice('cluster-preferred-endpoint-type'));
+    this.#routes?.mapChanged(this.topology.view, this.#plane.controller?.node);
   }
 
   #notifyMigrations(): void {

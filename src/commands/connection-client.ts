@@ -200,7 +200,7 @@ export const connectionClientCommands = group('connection', [
         complexity: 'O(N) for N clients',
         arity: -2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
-        traits: ['monitoring'],
+        traits: ['monitoring', 'allowedOnDatabasePort'],
         categories: ['connection'],
         tips: ['nondeterministic_output'],
         history: [

@@ -43,6 +43,7 @@ export const failoverGroupCommands = group('server', [
     since: '2.8.4',
     complexity: 'That of the subcommand',
     arity: -2,
+    traits: ['refusedOnDatabasePort'],
     subcommands: [
       query('ckquorum', 'Checks that the group can fail over by itself.', '2.8.4'),
       order('failover', {
@@ -69,6 +70,7 @@ export const failoverGroupCommands = group('server', [
     since: '9.1.0',
     complexity: 'That of the subcommand',
     arity: -2,
+    traits: ['refusedOnDatabasePort'],
     subcommands: [
       order('failover', {
         summary:

@@ -15,7 +15,7 @@ export const serverConfigCommands = group('server', [
         complexity: 'O(1) per name; a glob visits every parameter',
         arity: -3,
         flags: ['admin', 'noscript', 'loading', 'stale'],
-        traits: ['monitoring'],
+        traits: ['monitoring', 'allowedOnDatabasePort'],
         history: [['7.0.0', 'Takes several names or globs.']],
         arguments: [multiple(string('parameter'))],
         handler: 'typescript',

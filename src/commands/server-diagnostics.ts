@@ -212,6 +212,7 @@ export const serverDiagnosticsCommands = group('server', [
         complexity: 'O(N) for N unused pages',
         arity: 2,
         flags: ['loading'],
+        traits: ['refusedOnDatabasePort'],
         tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
         handler: 'typescript',
       }),

@@ -169,7 +169,7 @@ export const serverCommands = group('server', [
     since: '2.8.0',
     arity: -3,
     flags: ['admin', 'noscript', 'stale', 'no_async_loading', 'no_multi'],
-    traits: ['opensReplication'],
+    traits: ['opensReplication', 'readsAllDatabases'],
     arguments: [string('replicationid'), integer('offset')],
     handler: 'typescript',
   }),
@@ -310,7 +310,7 @@ export const serverCommands = group('server', [
     since: '1.0.0',
     arity: 1,
     flags: ['admin', 'noscript', 'stale', 'no_async_loading', 'no_multi'],
-    traits: ['opensReplication'],
+    traits: ['opensReplication', 'readsAllDatabases'],
     handler: 'typescript',
   }),
 

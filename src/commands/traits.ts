@@ -44,6 +44,12 @@ export const COMMAND_TRAIT = {
   movesElements: 1 << 20,
   /** The user needs a permission for the selected database, although it has no key and no category that says so. */
   readsDatabase: 1 << 21,
+  /** The user needs a permission for every database, although it lacks the flag `all_dbs`. */
+  readsAllDatabases: 1 << 22,
+  /** It concerns the whole server, although it lacks the flag `admin`. For a container: its subcommands do. */
+  refusedOnDatabasePort: 1 << 23,
+  /** A database's port accepts it, although it has the flag `admin`. */
+  allowedOnDatabasePort: 1 << 24,
   /** It queries or defines the indexes of its database, so a cluster routes it to the owner of a whole database. */
   usesIndexes: 1 << 25,
 } as const;

@@ -12,6 +12,10 @@ export function databaseCount(config: Config): number {
   return config.int(countSetting(config));
 }
 
+export function isAnyWhole(config: Config): boolean {
+  return config.int('first-whole-database') !== NO_WHOLE_DATABASE;
+}
+
 export function isWhole(config: Config, db: number): boolean {
   return isWholeDatabase(config.int('first-whole-database'), db);
 }
@@ -60,4 +64,17 @@ export function checkWholeDatabases(config: Config): string | null {
   if (databaseCount(config) > SLOTS)
     return `first-whole-database allows at most ${SLOTS} databases. Start with a lower '${countSetting(config)}'`;
   return checkNumber(config, 'first-whole-database', first);
+}
+
+/** Returns why a server cannot run with these parameters, or null. */
+export function checkDatabasePorts(config: Config): string | null {
+  for (const name of ['database-ports', 'database-tls-ports'] as const) {
+    const databases = [...config.value(name).keys()];
+    const [lowest] = databases;
+    if (lowest !== undefined && !isWhole(config, lowest))
+      return `${name} names database ${lowest}, which is not whole. Set first-whole-database to ${lowest} or lower`;
+    const missing = checkNumber(config, name, databases.at(-1));
+    if (missing !== null) return missing;
+  }
+  return null;
 }

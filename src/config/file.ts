@@ -11,7 +11,12 @@ import { nearestName } from '../base/nearest-name.js';
 import { normalizeText, readTextFile } from '../base/text-file.js';
 import { checkCompression } from './compression.js';
 import { type Config, findParameter, isSensitive } from './config.js';
-import { checkDatabaseLimits, checkProtectedDatabases, checkWholeDatabases } from './databases.js';
+import {
+  checkDatabaseLimits,
+  checkDatabasePorts,
+  checkProtectedDatabases,
+  checkWholeDatabases,
+} from './databases.js';
 import { absolutePath, joinPath } from './directory.js';
 import { checkGroup } from './group.js';
 import { expandWildcard, isWildcard } from './include.js';
@@ -404,6 +409,7 @@ class Loader {
       checkTier(config) ??
       checkCompression(config) ??
       checkWholeDatabases(config) ??
+      checkDatabasePorts(config) ??
       checkProtectedDatabases(config) ??
       checkDatabaseLimits(config);
     if (problem !== null) throw new ConfigError(problem);

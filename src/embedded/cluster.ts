@@ -39,7 +39,7 @@ const RESERVED_OPTIONS: readonly string[] = [
   'cluster-enabled',
 ];
 
-/** All other options go to every node, except `http-port`, which goes to the first. */
+/** All other options go to every node, except `http-port` and `database-ports`, which go to the first. */
 export type ClusterOptions = ServerOptions & {
   /** Number of primaries. Default 3. */
   shards?: number | undefined;
@@ -66,6 +66,11 @@ export class EmbeddedCluster {
     this.url = this.urls[0]!;
     this.clock = shareClock(servers.map(controlOf));
     this.faults = createFaults(servers, (replica, primary) => promote(servers, replica, primary));
+  }
+
+  /** As EmbeddedServer.databaseUrl() of the first node, whose ports lead to each database's owner. */
+  databaseUrl(database: number): string {
+    return this.servers[0]!.databaseUrl(database);
   }
 
   /** As EmbeddedServer.call() on the first node that answers, following MOVED redirects. */
@@ -121,7 +126,10 @@ export async function createCluster(options: ClusterOptions = {}): Promise<Embed
   const busPassword = (shared.user ?? shared.aclfile) === undefined ? undefined : randomUUID();
   const servers = Array.from(
     { length: count },
-    (_, i) => new EmbeddedServer(nodeOptions(i === 0 ? shared : { ...shared, 'http-port': 0 }, busPassword)),
+    (_, i) =>
+      new EmbeddedServer(
+        nodeOptions(i === 0 ? shared : { ...shared, 'http-port': 0, 'database-ports': '' }, busPassword),
+      ),
   );
   try {
     await Promise.all(servers.map((server, i) => startNode(server, i, shards)));

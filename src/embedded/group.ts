@@ -22,7 +22,7 @@ const RESERVED_OPTIONS: readonly string[] = [
   ...['failover-group', 'failover-peers', 'failover-witness', 'failover-tls-port', 'failover-sentinel-port'],
 ];
 
-/** All other options go to every node, except `http-port`, `rest-port` and `failover-port`, which go to the first. */
+/** All other options go to every node, except `http-port`, `rest-port`, `failover-port` and `database-ports`, which go to the first. */
 export type GroupOptions = ServerOptions & {
   /** The name that Sentinel clients ask for. Default 'main'. */
   name?: string | undefined;
@@ -57,6 +57,11 @@ export class EmbeddedGroup {
       (replica, primary) => this.#promote(replica, primary),
       (server) => this.#primaryPortOf(server),
     );
+  }
+
+  /** As EmbeddedServer.databaseUrl() of the first node, whose ports lead to the primary. */
+  databaseUrl(database: number): string {
+    return this.servers[0]!.databaseUrl(database);
   }
 
   /** Waits until the nodes that answer agree on a primary among them. */
@@ -152,7 +157,7 @@ export async function createGroup(options: GroupOptions = {}): Promise<EmbeddedG
         loglevel: shared.logfile === undefined ? 'nothing' : undefined,
         'acl-autosave': false,
         ...Object.fromEntries(given),
-        ...(i > 0 && { 'http-port': 0, 'rest-port': 0, 'failover-port': 0 }),
+        ...(i > 0 && { 'http-port': 0, 'rest-port': 0, 'failover-port': 0, 'database-ports': '' }),
         'failover-group': name,
         'failover-witness': i > replicas,
       }),

@@ -5,6 +5,7 @@ import { ServerError } from '../base/server-error.js';
 import { nextIteration } from '../base/timers.js';
 import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
+import type { DatabasePorts } from '../config/database-ports.js';
 import { PrivateDirectory } from '../config/directory.js';
 import { checkDescriptor } from '../native/descriptors.js';
 import { Server, type StartOptions } from '../server/server.js';
@@ -31,6 +32,8 @@ export interface InstanceSpec {
   readonly listen: ListenOptions;
   /** As in StartOptions. */
   readonly restPort?: number | undefined;
+  /** The values of `database-ports` and `database-tls-ports` that a restart keeps. */
+  readonly chosenPorts: readonly DirectiveLine[];
   /** As in ServerHost. */
   readonly restToken: string;
   /** The base directory for relative paths. */
@@ -49,6 +52,9 @@ export interface Endpoint {
   readonly address: Address;
   readonly url: string;
   readonly rest: RestEndpoint | undefined;
+  readonly databaseUrls: ReadonlyMap<number, string>;
+  /** For InstanceSpec. */
+  readonly chosenPorts: readonly DirectiveLine[];
 }
 
 /** It may be called inside the server's work. */
@@ -87,7 +93,7 @@ export class LocalInstance implements Instance {
 
   constructor(spec: InstanceSpec, ownsThread: boolean, onReplicaState: ReplicaListener) {
     const directory = new PrivateDirectory(fromUtf8(spec.cwd));
-    const setup = configureEmbedded(spec.lines, directory);
+    const setup = configureEmbedded([...spec.lines, ...spec.chosenPorts], directory);
     if (spec.resumes) setup.config.assign('dir', fromUtf8(spec.scratch));
     else if (!setup.usesFiles) directory.divertTo(fromUtf8(spec.scratch));
     setup.log.onWarning = (text) => {
@@ -152,6 +158,11 @@ export class LocalInstance implements Instance {
       address: { host, port, path: this.#listen.path ?? path },
       url: formatUrl({ host, port, path }, config.int('tls-port')),
       rest: describeRest(config, host, this.#restToken),
+      databaseUrls: formatDatabaseUrls(config, host),
+      chosenPorts: (['database-ports', 'database-tls-ports'] as const).map((name) => [
+        name,
+        config.text(name),
+      ]),
     };
   }
 
@@ -241,6 +252,16 @@ function describeRest(config: Config, host: string, ownToken: string): RestEndpo
     url: `${config.bool('rest-tls') ? 'https' : 'http'}://${hostInUrl(host)}:${port}`,
     token: password.includes(':') ? `default:${password}` : password,
   };
+}
+
+/** As in formatUrl(), a plain port is preferred. */
+function formatDatabaseUrls(config: Config, host: string): Map<number, string> {
+  const urls = (scheme: string, ports: DatabasePorts) =>
+    [...ports].map(([db, port]) => [db, `${scheme}://${hostInUrl(host)}:${port}/${db}`] as const);
+  return new Map([
+    ...urls('rediss', config.value('database-tls-ports')),
+    ...urls('redis', config.value('database-ports')),
+  ]);
 }
 
 function formatUrl({ host, port, path }: Address, tlsPort: number): string {

@@ -92,6 +92,7 @@ export class EmbeddedServer extends EventEmitter<{
   /** Where the last run listened. */
   #lastListen: ListenOptions = {};
   #lastRestPort = 0;
+  #lastDatabasePorts: readonly DirectiveLine[] = [];
   readonly #restToken = randomBytes(24).toString('hex');
   /** The scratch directory of a run that crashed on request, with the files for a restart. */
   #remains: string | undefined;
@@ -139,6 +140,20 @@ export class EmbeddedServer extends EventEmitter<{
   }
 
   /**
+   * The address of a whole database's port, such as `redis://127.0.0.1:41235/7`.
+   * @throws unless the server is listening, and `database-ports` or `database-tls-ports` names the database.
+   */
+  databaseUrl(database: number): string {
+    const endpoint = this.#run?.instance.endpoint;
+    if (endpoint === undefined) throw closedError();
+    const url = endpoint.databaseUrls.get(database);
+    if (url !== undefined) return url;
+    throw invalidArgument(
+      `Database ${database} has no port. Name it in the option 'database-ports', where port 0 chooses a free one.`,
+    );
+  }
+
+  /**
    * For @upstash/redis: `new Redis(server.rest)`. The token is the `password` that the server started with, or a random one.
    * @throws unless the server is listening with the option `rest` or `rest-port`.
    */
@@ -179,7 +194,7 @@ export class EmbeddedServer extends EventEmitter<{
     }
     if (this.#run !== undefined)
       throw new ServerError('ERR_SERVER_ALREADY_LISTEN', 'The server is listening already.');
-    const run = this.#begin(listen, where === this.#lastListen ? this.#lastRestPort : 0);
+    const run = this.#begin(listen, where === this.#lastListen);
     this.#run = run;
     let endpoint: Endpoint;
     try {
@@ -191,6 +206,7 @@ export class EmbeddedServer extends EventEmitter<{
     run.listened = true;
     this.#lastListen = { ...listen, port: endpoint.address.port || undefined };
     this.#lastRestPort = Number(endpoint.rest?.url.split(':').at(-1) ?? 0);
+    this.#lastDatabasePorts = endpoint.chosenPorts;
     this.emit('listening', endpoint.address);
     return endpoint.address;
   }
@@ -356,14 +372,16 @@ export class EmbeddedServer extends EventEmitter<{
     return this;
   }
 
-  #begin(listen: ListenOptions, restPort: number): Run {
+  /** `isRestart`: the run keeps the ports that the system chose for the last one. */
+  #begin(listen: ListenOptions, isRestart: boolean): Run {
     const resumes = this.#remains !== undefined;
     const scratch = this.#remains ?? resolve(tmpdir(), `kvasir-${randomBytes(12).toString('hex')}`);
     this.#remains = undefined;
     const spec = {
       lines: this.#lines,
       listen,
-      restPort: this.#servesRest ? restPort : undefined,
+      restPort: !this.#servesRest ? undefined : isRestart ? this.#lastRestPort : 0,
+      chosenPorts: isRestart ? this.#lastDatabasePorts : [],
       restToken: this.#restToken,
       cwd: process.cwd(),
       scratch,

@@ -186,24 +186,19 @@ export class Group implements ShardNode {
     this.host.settle();
   }
 
-  /** A node that stops also waits until its clients have their replies. */
+  /** A node that stops takes no further client that it would have to relay. */
   readonly departure: Departure = {
     begin: (failover) => {
       this.#ports.isStopping = true;
       this.host.departure.begin(failover);
     },
-    isDone: () => this.host.departure.isDone() && !this.#finishClients(),
-    isNeeded: () => this.host.departure.isNeeded() || this.#finishClients(),
+    isDone: () => this.host.departure.isDone(),
+    isNeeded: () => this.host.departure.isNeeded(),
     cancel: () => {
       this.#ports.isStopping = false;
       this.host.departure.cancel();
     },
   };
-
-  /** Ends the clients that a stop would cut off. Returns whether one of them, or a relayed one, still has replies to take. */
-  #finishClients(): boolean {
-    return this.#deps.native.reactor.dismissSlowReaders() || this.#ports.hasRelays;
-  }
 
   /** The final save blocks this thread, so clients must not reach the primary through this node meanwhile. */
   beforeFinalSave(): void {
@@ -395,16 +390,8 @@ export class Group implements ShardNode {
     const { member } = this.plane;
     if (this.#isLoaded && member !== null) this.dataFiles.update();
     this.#writeMap();
-    if (member !== null) {
-      this.#announcer.update(member);
-      this.#ports.watchRelays(member);
-    }
-    // Without its start entry, this process may run on a copy of a member's directory.
-    this.#ports.leadTo(
-      member?.announcedPrimary ?? null,
-      this.plane.id,
-      member?.node.store.isRegistered === true,
-    );
+    if (member !== null) this.#announcer.update(member);
+    this.#ports.update(member);
   }
 
   /** Derives the routing and the pause of writes, which also stops expiry. */

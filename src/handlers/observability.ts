@@ -14,7 +14,7 @@ import { REDIS_VERSION, VALKEY_VERSION } from '../base/version.js';
 import type { Command } from '../commands/registry.js';
 import { parseDouble, parseInteger } from '../config/numbers.js';
 import { drawDrips } from '../observability/art.js';
-import { infoText, withoutOtherDatabases } from '../observability/info.js';
+import { asStandaloneServer, infoText, withoutOtherDatabases } from '../observability/info.js';
 import { latencyGraph, latencyReport } from '../observability/latency.js';
 import { memoryReport, readMemoryStats } from '../observability/memory.js';
 import { notApplicable } from '../observability/not-applicable.js';
@@ -26,9 +26,11 @@ const NOT_A_FLOAT = new ErrorReply('ERR value is not a valid float');
 const unixTime = () => Math.floor(Date.now() / 1000);
 
 /** INFO [section ...] */
-export function info({ server }: CommandCall, args: string[]): Reply {
-  const text = infoText(server, args.slice(1));
+export function info({ server, client }: CommandCall, args: string[]): Reply {
   const databases = server.native.acl.callerDatabases();
+  const all = infoText(server, args.slice(1));
+  const isOnPort = databases !== undefined && server.native.acl.isCallerOnDatabasePort();
+  const text = isOnPort ? asStandaloneServer(all, server.config, client.db) : all;
   return new Verbatim('txt', databases === undefined ? text : withoutOtherDatabases(text, databases));
 }
 

@@ -29,7 +29,7 @@ export function sync({ server, client }: CommandCall): Reply {
 }
 
 export function role({ server }: CommandCall): Reply {
-  return server.replication.role();
+  return server.replication.role(!server.native.acl.isCallerOnDatabasePort());
 }
 
 /** FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds] */

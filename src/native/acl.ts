@@ -40,6 +40,7 @@ export interface AclBinding {
   removeUser(name: string): void;
   /** Undefined if the client has disconnected. An in-process client with all rights is `(superuser)`. */
   userOf(client: ClientId): string | undefined;
-  /** The databases that the user of the running command may use. Undefined if it may use all. */
+  /** The databases that the client of the running command may use. Undefined if it may use all. */
   callerDatabases(): Int[] | undefined;
+  isCallerOnDatabasePort(): boolean;
 }

@@ -4,6 +4,7 @@ import type { Int, Uint64 } from './types.js';
 /** [id, unix time s, µs or bytes, arguments, peer address, client name] */
 export type CommandLogRow = [number, number, number, string[], string, string];
 
+/** A command sees only the entries of the databases that its user may use. */
 export interface CommandlogBinding {
   /** Newest first. A negative count returns all entries. */
   get(type: Int, count: number): CommandLogRow[];

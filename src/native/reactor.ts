@@ -16,23 +16,35 @@ export interface ListenResult {
 }
 
 /** @cpp ListenerKind */
-export type ListenerKind = 'tcp' | 'tls' | 'unix' | 'failover' | 'failover-tls';
+export type ListenerKind = 'tcp' | 'tls' | 'unix' | 'failover' | 'failover-tls' | 'database' | 'database-tls';
 
-/** Where `failover-port` or `failover-tls-port` leads (native/core/net/group/primary_port.h). */
-export interface PrimaryPortTarget {
+export interface PortTarget {
   /** An IP address or a name. */
   host: string;
-  /** 0 if the primary has no port of this kind. */
+  /** 0 if the node has no port of that kind. */
   port: Int;
+  tlsPort: Int;
   isSelf: boolean;
+  isUp: boolean;
   /** Those of `host`; empty until a name has been looked up. */
   addresses: readonly string[];
+}
+
+/** Where `failover-port` and the ports of databases lead (native/core/net/routing/routes.h). */
+export interface PortRoutes {
+  nodes: readonly PortTarget[];
+  /** A group's primary, as an index into `nodes`; -1 for none. */
+  primary: Int;
+  /** In a cluster: flattened pairs of a database and the index of its owner. */
+  owners: readonly Int[];
   /** `bind-source-addr` if it is an IP address, else ''. */
   source: string;
+  /** How long a new connection waits for a target. */
+  patienceMs: number;
 }
 
 /** The connections of those ports that the server does not serve itself. */
-export interface PrimaryPortClients {
+export interface RoutedClients {
   relayed: number;
   waiting: number;
 }
@@ -45,6 +57,7 @@ export interface ReactorBinding {
     mptcp: boolean,
     mark: number,
     kind: ListenerKind,
+    database?: Int,
   ): ListenResult;
   listenUnix(path: string, mode: Int, group: string, backlog: Int): ListenResult;
   closeListeners(kind: ListenerKind): void;
@@ -52,17 +65,17 @@ export interface ReactorBinding {
   serveOwnAccountOnly(on: boolean): void;
   /** Whether it refuses a connection of one of Node's listeners for that reason. */
   refusesAccount(ends: TcpEnds): boolean;
-  /** Ends the connections to a former target. Without a target, a new one waits for up to `patienceMs`. */
-  leadPortTo(tls: boolean, patienceMs: number, target?: PrimaryPortTarget): void;
+  /** Ends the connections to former targets, and connects the clients that wait. */
+  setRoutes(routes: PortRoutes): void;
   /** Closes the connections from this IP address that wait in a blocking command. Returns their number. */
-  closeBlockedClientsOf(ip: string): number;
+  closeBlockedClientsOf(ip: string, onlyDatabasePorts: boolean): number;
   /** Ends the clients that are behind with reading. Returns whether any dismissed client still has replies to take. */
   dismissSlowReaders(): boolean;
-  /** Closes the waiting connections of both ports, and the relayed ones once they have the primary's last replies. */
-  drainPrimaryPortClients(): void;
-  /** Closes the relayed and the waiting connections of both ports now. */
-  dropPrimaryPortClients(): void;
-  primaryPortClients(): PrimaryPortClients;
+  /** Closes the waiting connections, and the relayed ones once they have their targets' last replies. */
+  drainRoutedClients(): void;
+  /** Closes the relayed and the waiting connections now. */
+  dropRoutedClients(): void;
+  routedClients(): RoutedClients;
   /** Keeps a free port for a listener of Node, which cannot open one at once. Returns it, or a negated errno. */
   reservePort(): Int;
   releasePort(): void;

@@ -1,5 +1,6 @@
 /** INFO: which sections are asked for, and their text. The fields are in info-fields.ts. */
 import { asciiLower, cString } from '../base/bytes.js';
+import type { Config } from '../config/config.js';
 import { infoSections } from './info-fields.js';
 import type { ObservedServer } from './source.js';
 
@@ -64,6 +65,22 @@ export function withoutOtherDatabases(text: string, allowed: readonly number[]):
       return own.length === 0 ? '' : `noeviction_databases:${own.join(',')}\r\n`;
     })
     .replace(/^# Dbstats\r\n/m, `$&hidden_databases:${hidden}\r\nallowed_databases:${allowed.join(',')}\r\n`);
+}
+
+/**
+ * Rewrites the text of INFO for the port of database `db`. It names no replica, because a client that read from one would reach
+ * its ordinary port, and so another database.
+ */
+export function asStandaloneServer(text: string, config: Config, db: number): string {
+  const isProtected = config.value('noeviction-databases').includes(db);
+  return text
+    .replace(/^((?:server|redis)_mode):cluster/m, '$1:standalone')
+    .replace(/^cluster_enabled:1\r\n(?:.+\r\n)*/m, 'cluster_enabled:0\r\n')
+    .replace(/^(# (?:Cluster Info|Group)\r\n)(?:.+\r\n)*/gm, '$1')
+    .replace(/^connected_slaves:\d+/m, 'connected_slaves:0')
+    .replace(/^slave\d+:.*\r\n/gm, '')
+    .replace(/^noeviction_databases:.*\r\n/m, isProtected ? `noeviction_databases:${db}\r\n` : '')
+    .replace(/^maxmemory_policy:.*/m, (line) => (isProtected ? 'maxmemory_policy:noeviction' : line));
 }
 
 function isNamed(names: readonly string[], asked: readonly string[]): boolean {

@@ -340,12 +340,12 @@ export class Replication {
   }
 
   /** ROLE */
-  role(): Reply {
+  role(listsReplicas = true): Reply {
     const standby = this.#deps.group()?.standby;
     if (this.following && standby?.kind !== 'copy') return this.replicaSide.role();
     if (standby)
       return standby.kind === 'witness' ? ['sentinel', [standby.group]] : ['slave', '', 0, 'none', -1];
-    const online = this.primarySide.replicas.filter(({ stage }) => stage === 'online');
+    const online = this.primarySide.replicas.filter(({ stage }) => listsReplicas && stage === 'online');
     return [
       'master',
       this.history.offset,

@@ -19,7 +19,7 @@ import type { Tls } from './tls.js';
 const MAX_SOCKET_PATH = 107;
 const EPHEMERAL_PORT_ATTEMPTS = 100;
 
-interface ListenDependencies {
+export interface ListenDependencies {
   readonly config: Config;
   readonly log: Log;
   readonly native: NativeServer;
@@ -41,17 +41,18 @@ type TcpKind = 'tcp' | 'tls';
  * Listens on `port` at every `bind` address; 0 lets the system choose. Returns the number of sockets and the port.
  * @throws ListenError if a required address cannot be bound; no socket of this kind is then left open.
  */
-function bindPort(
+export function bindPort(
   { config, log, native }: ListenDependencies,
-  kind: TcpKind,
+  kind: TcpKind | 'database' | 'database-tls',
   port: number,
+  database?: number,
 ): { bound: number; port: number } {
   let bound = 0;
   let hasWarned = false;
   for (const address of config.value('bind')) {
     const { name, host, optional } = parseBindAddress(address);
-    const result = listenTcp({ config, native }, kind, host, port);
-    if (result.lacksMptcp && !hasWarned) log.warning(NO_MPTCP);
+    const result = listenTcp({ config, native }, kind, host, port, database);
+    if (result.lacksMptcp && !hasWarned && database === undefined) log.warning(NO_MPTCP);
     hasWarned ||= result.lacksMptcp;
     if (result.error === '') {
       bound++;
@@ -63,7 +64,7 @@ function bindPort(
     native.reactor.closeListeners(kind);
     throw new ListenError(
       getSystemErrorName(result.errorNumber),
-      `Failed listening on port ${port} (${kind}), aborting.`,
+      `Failed listening on port ${port} (${database === undefined ? kind : `database ${database}`}), aborting.`,
     );
   }
   return { bound, port };
@@ -141,7 +142,8 @@ export function openListeners(deps: ListenDependencies, ephemeralPort: boolean):
 }
 
 export function closeListeners({ native }: ListenDependencies): void {
-  for (const kind of ['tcp', 'unix', 'tls'] as const) native.reactor.closeListeners(kind);
+  for (const kind of ['tcp', 'unix', 'tls', 'database', 'database-tls'] as const)
+    native.reactor.closeListeners(kind);
 }
 
 /** Applies CONFIG SET of `port`, `tls-port` and `bind`. After a failure the same hooks run again with the old values. */

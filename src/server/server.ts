@@ -17,6 +17,7 @@ import { nextIteration, sleep } from '../base/timers.js';
 import { Cluster } from '../cluster/cluster.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { Config } from '../config/config.js';
+import { isAnyWhole } from '../config/databases.js';
 import { deriveGroupTls } from '../config/group.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { Group } from '../group/group.js';
@@ -40,14 +41,17 @@ import { removeAbandonedFiles } from '../persistence/temporary-files.js';
 import { Replication } from '../replication/replication.js';
 import { Programs } from '../scripting/programs.js';
 import { ClusterSearch } from '../search/cluster-search.js';
+import type { Departure } from '../shard/host.js';
 import { Backup } from './backup.js';
 import { startCompression } from './compression.js';
 import type { ServerSetup } from './configure.js';
+import { DatabasePorts } from './database-ports.js';
 import { disownData } from './former-member.js';
 import { seedHashes } from './hash-seed.js';
 import type { ServerHost } from './host.js';
 import { HostLimits } from './host-limits.js';
 import { endAbandonedImportMode } from './import-mode.js';
+import { withLastReplies } from './last-replies.js';
 import { closeListeners, openClusterBus, openListeners } from './listen.js';
 import { chooseFile, finishLoad, loadFile } from './load.js';
 import { Loop } from './loop.js';
@@ -112,6 +116,7 @@ export class Server implements ServerContext {
   readonly #directory: DataDirectory;
   readonly #createdAt = monotonicMs();
   readonly #limits: HostLimits;
+  readonly #databasePorts = new DatabasePorts(this);
   #group: Group | null = null;
   #state: 'starting' | 'serving' | 'ended' = 'starting';
   /** Each resolves with the function that stops the service. */
@@ -283,6 +288,7 @@ export class Server implements ServerContext {
     if (this.#httpServices.length > (isRestLate ? 1 : 0)) await httpStarted;
     if (this.ended) return;
     this.#loop.start();
+    this.#databasePorts.listen({ ephemeralPort, isEmbedded: !this.#host.ownsProcess });
     const kinds = openListeners(this, ephemeralPort);
     const { node } = this;
     if (node !== null) {
@@ -677,6 +683,15 @@ export class Server implements ServerContext {
     return new ClusterSearch({ boundary, config, log, native, view, tls: () => this.tls.peer });
   }
 
+  #departure(): Departure | null {
+    // A node that has left its group may still have relays.
+    const departure = this.#group?.departure ?? this.cluster?.host.departure ?? null;
+    const hasStandaloneClients = this.#group !== null || isAnyWhole(this.config);
+    return departure !== null && hasStandaloneClients
+      ? withLastReplies(departure, this.native, this.#databasePorts)
+      : departure;
+  }
+
   #createShutdown(): Shutdown {
     const host = this.#host;
     return new Shutdown({
@@ -685,8 +700,7 @@ export class Server implements ServerContext {
       requestTick: () => this.#loop.scheduleCron(),
       isLoading: () => this.loading,
       timeoutMs: () => this.config.int('shutdown-timeout') * 1000,
-      // A node that has left its group may still have relays.
-      departure: () => this.#group?.departure ?? this.node?.host.departure ?? null,
+      departure: () => this.#departure(),
       drain: this.replication.drain,
       steps: [
         (flags) =>
@@ -695,6 +709,10 @@ export class Server implements ServerContext {
             : null,
         () => {
           this.group?.beforeFinalSave();
+          if (this.node === null) return null;
+          // The final save blocks this thread, so no client may be relayed meanwhile.
+          this.#databasePorts.setSuspended(true);
+          this.native.reactor.dropRoutedClients();
           return null;
         },
         (flags) => this.aof.finalSync(flags),

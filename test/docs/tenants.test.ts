@@ -3,9 +3,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { splitWords } from '../../src/config/quoting.js';
-import { startKvasir } from '../support/kvasir.js';
+import { freePort, startKvasir } from '../support/kvasir.js';
 import { run, startTool } from '../support/moving.js';
-import { RespError } from '../support/resp-client.js';
+import { RespClient, RespError } from '../support/resp-client.js';
 import { temporaryDirectory } from '../support/tool-process.js';
 import { codeBlocks, readPage } from './pages.js';
 
@@ -20,10 +20,12 @@ const addTenant = (db: number) =>
 test('the recipe keeps two tenants apart, before and after a restart', async () => {
   const file = join(temporaryDirectory(), 'kvasir.conf');
   writeFileSync(file, codeBlocks(page, 'conf')[0]!);
-  const server = await startKvasir(['--save', '3600 1'], { config: file });
+  const ports = { t7: await freePort(), t8: await freePort() };
+  const freePorts = ['--database-ports', '', '--database-ports', `7 ${ports.t7} 8 ${ports.t8}`];
+  const server = await startKvasir(['--save', '3600 1', ...freePorts], { config: file });
   onTestFinished(() => server.kill());
   const logIn = async (...credentials: string[]) => {
-    const client = await server.connect();
+    const client = await RespClient.connect({ port: ports[credentials[0] as 't7'] ?? server.port });
     await run(client, ['AUTH', ...credentials]);
     return client;
   };
@@ -48,8 +50,7 @@ test('the recipe keeps two tenants apart, before and after a restart', async () 
       'dbstats_7',
     ]);
     const forbidden = [
-      ...['SELECT 8', 'MOVE k399 8', 'COPY k399 private DB 8', 'SWAPDB 7 8', 'FLUSHALL'],
-      ...['SUBSCRIBE __keyevent@8__:set', 'PSUBSCRIBE *', 'PUBLISH t8:news 1', 'PUBSUB CHANNELS'],
+      ...['SELECT 8', 'MOVE k399 8', 'COPY k399 private DB 8', 'SWAPDB 7 8'],
       ...[
         'CLIENT TRACKING ON BCAST',
         'CLIENT LIST',
@@ -67,6 +68,20 @@ test('the recipe keeps two tenants apart, before and after a restart', async () 
     expect(
       await noisy.send('EVAL', 'server.call("SELECT", 8) return server.call("KEYS", "*")', 0),
     ).toBeInstanceOf(RespError);
-    await run(noisy, 'PUBLISH t7:news 1', ['SCRIPT', 'LOAD', 'return 1'], 'MEMORY USAGE k399', 'FLUSHDB');
+    await run(quiet, 'PSUBSCRIBE *');
+    expect(
+      await noisy.pipeline([
+        ['PUBLISH', 'news', 1],
+        ['PUBSUB', 'NUMPAT'],
+      ]),
+    ).toEqual([0, 0]);
+    await run(noisy, ['SCRIPT', 'LOAD', 'return 1'], 'MEMORY USAGE k399', 'FLUSHALL');
+
+    const onOwnPort = await server.connect();
+    await run(onOwnPort, 'AUTH t7 secret7');
+    for (const command of ['FLUSHALL', 'PSUBSCRIBE *', 'PUBLISH news 1', ...forbidden])
+      expect(await onOwnPort.send(...command.split(' ')), command).toMatchObject({
+        message: expect.stringMatching(/^NOPERM/),
+      });
   }
 });

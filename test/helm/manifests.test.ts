@@ -311,3 +311,28 @@ test.each(['server', 'group'])("config.rest-port becomes a port of a %s's pods a
   expect(() => render({ ...values, mode: 'cluster' })).toThrow('needs the mode server or group');
   expect(() => render({ ...values, service: { port: 8079 } })).toThrow('already use the port');
 });
+
+test.each([
+  ['group', {}, 'database-ports'],
+  ['cluster', {}, 'database-ports'],
+  ['server', { existingSecret: 'tls' }, 'database-tls-ports'],
+])('each listed database of a %s gets a port and a Service', (mode, tls, parameter) => {
+  const config = { 'first-whole-database': 0, 'cluster-databases': 8 };
+  const values = { mode, tls, config, databaseServices: [0, 7] };
+  const objects = parseObjects(render(values));
+  const service = objects.find(({ metadata }) => metadata.name.endsWith('-db-7'));
+  expect(service.spec.ports).toEqual([{ name: 'client', port: 6379, targetPort: 'db-7' }]);
+  expect(rendered(values, 'StatefulSet').spec.template.spec.containers[0].ports).toContainEqual({
+    name: 'db-7',
+    containerPort: 20007,
+  });
+  expect(rendered(values, 'ConfigMap').data['kvasir.conf']).toContain(
+    `${parameter} 0 20000\n${parameter} 7 20007\n`,
+  );
+  const policy = objects.find(({ kind }) => kind === 'NetworkPolicy');
+  if (mode === 'cluster') expect(policy.spec.ingress[0].ports).toContainEqual({ port: 20007 });
+  expect(() => render({ ...values, databaseServices: [16] })).toThrow(
+    'names database 16, but there are only',
+  );
+  expect(() => render({ ...values, config: {} })).toThrow('names database 0, which is not whole');
+});

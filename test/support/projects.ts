@@ -95,7 +95,7 @@ const LONG_FILES: Record<string, string[]> = {
     'cluster/large',
     'controller/decoders',
     'controller/verify',
-    'group/primary-port',
+    'group/failover-port',
   ],
 };
 

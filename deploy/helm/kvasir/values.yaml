@@ -79,6 +79,9 @@ service:
   annotations: {}
   labels: {}
 
+# The numbers of the whole databases that get a Service each. It needs config.first-whole-database.
+databaseServices: []
+
 # It needs the Prometheus Operator.
 metrics:
   serviceMonitor:

@@ -52,7 +52,13 @@ std::optional<std::string> AclBinding::user_of(uint64_t client) {
 
 std::optional<std::vector<int>> AclBinding::caller_databases() {
   const Client* const c = core.executing();
+  if (c != nullptr && c->flags.on_database_port) return std::vector<int>{c->db};
   return c == nullptr || c->user == nullptr ? std::nullopt : allowed_databases(*c->user);
+}
+
+bool AclBinding::is_caller_on_database_port() {
+  const Client* const c = core.executing();
+  return c != nullptr && c->flags.on_database_port;
 }
 
 void AclBinding::remove_user(const std::string& name) {

@@ -70,9 +70,12 @@ void BusBinding::publish(const Napi::Buffer<char>& bytes, int channel_at, int me
       static_cast<size_t>(end) > bytes.Length())
     throw Napi::RangeError::New(env, "the message lies outside the buffer");
   const char* const data = bytes.Data();
-  const size_t receivers =
-      core.pubsub.publish({data + channel_at, static_cast<size_t>(message_at - channel_at)},
-                          {data + message_at, static_cast<size_t>(end - message_at)}, nullptr, sharded);
+  const Slice channel(data + channel_at, static_cast<size_t>(message_at - channel_at));
+  const Slice message(data + message_at, static_cast<size_t>(end - message_at));
+  // A group publishes only Sentinel's events.
+  const size_t receivers = core.keyspace.clustered()
+                               ? core.pubsub.publish(PubSub::kShared, channel, message, nullptr, sharded)
+                               : core.pubsub.publish_in_all_databases(channel, message);
   if (receivers > 0) reactor.poller().wake();
 }
 

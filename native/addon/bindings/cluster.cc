@@ -56,6 +56,7 @@ void ClusterBinding::set_map(const ClusterMapState& map) {
     apply_cluster_state(core, engine.waits, engine.sweeper, std::move(state));
   else
     apply_group_state(core, engine.waits, std::move(state));
+  if (core.keyspace.whole.any()) reactor.router().retry_waiting();
 }
 
 Number ClusterBinding::clock_ms() { return mono_ms(); }

@@ -1192,6 +1192,8 @@ ListenerKind from_js(const Napi::Value& value) {
   if (name == "unix") return ListenerKind::kUnix;
   if (name == "failover") return ListenerKind::kFailover;
   if (name == "failover-tls") return ListenerKind::kFailoverTls;
+  if (name == "database") return ListenerKind::kDatabase;
+  if (name == "database-tls") return ListenerKind::kDatabaseTls;
   throw Napi::TypeError::New(value.Env(), "invalid ListenerKind: " + name);
 }
 
@@ -1206,18 +1208,30 @@ TcpEnds from_js(const Napi::Value& value) {
 }
 
 template <>
-PrimaryPortTarget from_js(const Napi::Value& value) {
+PortTarget from_js(const Napi::Value& value) {
   return {
     get_property<std::string>(value, "host"),
     get_property<int>(value, "port"),
+    get_property<int>(value, "tlsPort"),
     get_property<bool>(value, "isSelf"),
+    get_property<bool>(value, "isUp"),
     get_property<std::vector<std::string>>(value, "addresses"),
-    get_property<std::string>(value, "source"),
   };
 }
 
 template <>
-Napi::Value to_js(Napi::Env env, const PrimaryPortClients& value) {
+PortRoutes from_js(const Napi::Value& value) {
+  return {
+    get_property<std::vector<PortTarget>>(value, "nodes"),
+    get_property<int>(value, "primary"),
+    get_property<std::vector<int>>(value, "owners"),
+    get_property<std::string>(value, "source"),
+    get_property<int64_t>(value, "patienceMs"),
+  };
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const RoutedClients& value) {
   return make_object(env, "("
     "_relayed,"
     "_waiting,"
@@ -1881,6 +1895,7 @@ constexpr Method<BindingContext> kAclBinding[] = {
   {"removeUser", invoke_method<&AclBinding::remove_user>},
   {"userOf", invoke_method<&AclBinding::user_of>},
   {"callerDatabases", invoke_method<&AclBinding::caller_databases>},
+  {"isCallerOnDatabasePort", invoke_method<&AclBinding::is_caller_on_database_port>},
 };
 
 constexpr Method<BindingContext> kAofBinding[] = {
@@ -2246,12 +2261,12 @@ constexpr Method<BindingContext> kReactorBinding[] = {
   {"closeListeners", invoke_method<&ReactorBinding::close_listeners>},
   {"serveOwnAccountOnly", invoke_method<&ReactorBinding::serve_own_account_only>},
   {"refusesAccount", invoke_method<&ReactorBinding::refuses_account>},
-  {"leadPortTo", invoke_method<&ReactorBinding::lead_port_to>},
+  {"setRoutes", invoke_method<&ReactorBinding::set_routes>},
   {"closeBlockedClientsOf", invoke_method<&ReactorBinding::close_blocked_clients_of>},
   {"dismissSlowReaders", invoke_method<&ReactorBinding::dismiss_slow_readers>},
-  {"drainPrimaryPortClients", invoke_method<&ReactorBinding::drain_primary_port_clients>},
-  {"dropPrimaryPortClients", invoke_method<&ReactorBinding::drop_primary_port_clients>},
-  {"primaryPortClients", invoke_method<&ReactorBinding::primary_port_clients>},
+  {"drainRoutedClients", invoke_method<&ReactorBinding::drain_routed_clients>},
+  {"dropRoutedClients", invoke_method<&ReactorBinding::drop_routed_clients>},
+  {"routedClients", invoke_method<&ReactorBinding::routed_clients>},
   {"reservePort", invoke_method<&ReactorBinding::reserve_port>},
   {"releasePort", invoke_method<&ReactorBinding::release_port>},
   {"connectLocal", invoke_method<&ReactorBinding::connect_local>},

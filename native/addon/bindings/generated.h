@@ -38,6 +38,7 @@ struct AclBinding : BindingContext {
   void remove_user(const std::string& name);
   std::optional<std::string> user_of(uint64_t client);
   std::optional<std::vector<int>> caller_databases();
+  bool is_caller_on_database_port();
 };
 
 struct AofLockResult {
@@ -692,31 +693,40 @@ struct TcpEnds {
   int local_port;
 };
 
-struct PrimaryPortTarget {
+struct PortTarget {
   std::string host;
   int port;
+  int tls_port;
   bool is_self;
+  bool is_up;
   std::vector<std::string> addresses;
-  std::string source;
 };
 
-struct PrimaryPortClients {
+struct PortRoutes {
+  std::vector<PortTarget> nodes;
+  int primary;
+  std::vector<int> owners;
+  std::string source;
+  int64_t patience_ms;
+};
+
+struct RoutedClients {
   Number relayed;
   Number waiting;
 };
 
 struct ReactorBinding : BindingContext {
-  ListenResult listen_tcp(const std::string& host, int port, int backlog, bool mptcp, int64_t mark, const ListenerKind& kind);
+  ListenResult listen_tcp(const std::string& host, int port, int backlog, bool mptcp, int64_t mark, const ListenerKind& kind, const std::optional<int>& database);
   ListenResult listen_unix(const std::string& path, int mode, const std::string& group, int backlog);
   void close_listeners(const ListenerKind& kind);
   void serve_own_account_only(bool on);
   bool refuses_account(const TcpEnds& ends);
-  void lead_port_to(bool tls, int64_t patience_ms, const std::optional<PrimaryPortTarget>& target);
-  Number close_blocked_clients_of(const std::string& ip);
+  void set_routes(const PortRoutes& routes);
+  Number close_blocked_clients_of(const std::string& ip, bool only_database_ports);
   bool dismiss_slow_readers();
-  void drain_primary_port_clients();
-  void drop_primary_port_clients();
-  PrimaryPortClients primary_port_clients();
+  void drain_routed_clients();
+  void drop_routed_clients();
+  RoutedClients routed_clients();
   int reserve_port();
   void release_port();
   int connect_local();

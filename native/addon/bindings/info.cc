@@ -32,6 +32,14 @@ StrictestPause strictest_pause(const Core& core, std::optional<double> migration
   return {"slot_migration_in_progress", PauseScope::kWrites, left_ms};
 }
 
+// A client that may use only some databases counts the topics of the selected one.
+size_t visible_topics(const Core& core, TopicKind kind) {
+  const Client* const c = core.executing();
+  const bool is_confined =
+      c != nullptr && (c->flags.on_database_port || (c->user != nullptr && allowed_databases(*c->user)));
+  return is_confined ? core.pubsub.topics(c->db, kind) : core.pubsub.all_topics(kind);
+}
+
 void add_cpu_times(InfoText& text, int who, const char* system_field, const char* user_field) {
   rusage usage{};
   getrusage(who, &usage);
@@ -165,9 +173,9 @@ std::string InfoBinding::stats(uint64_t full_syncs, uint64_t partial_syncs, uint
   text.field("current_eviction_exceeded_time", eviction.present_exceeded_us() / 1000);
   text.field("keyspace_hits", k.hits);
   text.field("keyspace_misses", k.misses);
-  text.field("pubsub_channels", core.pubsub.topics(TopicKind::kChannel));
-  text.field("pubsub_patterns", core.pubsub.topics(TopicKind::kPattern));
-  text.field("pubsubshard_channels", core.pubsub.topics(TopicKind::kShardChannel));
+  text.field("pubsub_channels", visible_topics(core, TopicKind::kChannel));
+  text.field("pubsub_patterns", visible_topics(core, TopicKind::kPattern));
+  text.field("pubsubshard_channels", visible_topics(core, TopicKind::kShardChannel));
   // There is no fork, so this field reports the time taken to start a snapshot.
   text.field("latest_fork_usec", snapshot_start_us);
   text.field("total_forks", snapshots);

@@ -18,9 +18,10 @@ ListenResult listen_result(const kvasir::ListenResult& r) {
 }  // namespace
 
 ListenResult ReactorBinding::listen_tcp(const std::string& host, int port, int backlog, bool mptcp,
-                                        int64_t mark, const ListenerKind& kind) {
-  return listen_result(
-      reactor.listeners().listen_tcp(host, port, backlog, mptcp, static_cast<uint32_t>(mark), kind));
+                                        int64_t mark, const ListenerKind& kind,
+                                        const std::optional<int>& database) {
+  return listen_result(reactor.listeners().listen_tcp(host, port, backlog, mptcp, static_cast<uint32_t>(mark),
+                                                      kind, database.value_or(RoutedPort::kAllDatabases)));
 }
 
 ListenResult ReactorBinding::listen_unix(const std::string& path, int mode, const std::string& group,
@@ -30,17 +31,28 @@ ListenResult ReactorBinding::listen_unix(const std::string& path, int mode, cons
 
 void ReactorBinding::close_listeners(const ListenerKind& kind) { reactor.listeners().close(kind); }
 
-void ReactorBinding::lead_port_to(bool tls, int64_t patience_ms,
-                                  const std::optional<PrimaryPortTarget>& target) {
-  std::optional<PrimaryTarget> to;
-  if (target) to = {target->host, target->port, target->is_self, target->addresses, target->source};
-  reactor.primary_port(tls).lead_to(std::move(to), patience_ms);
+void ReactorBinding::set_routes(const PortRoutes& given) {
+  const auto check_node = [&](int index) {
+    if (index < Routes::kNobody || std::cmp_greater_equal(index, given.nodes.size()))
+      throw Napi::RangeError::New(env, "a route names no node");
+    return index;
+  };
+  Routes routes;
+  routes.primary = check_node(given.primary);
+  routes.source = given.source;
+  routes.patience_us = static_cast<uint64_t>(given.patience_ms) * 1000;
+  for (const PortTarget& node : given.nodes)
+    routes.nodes.push_back({node.host, node.port, node.tls_port, node.is_self, node.is_up, node.addresses});
+  for (size_t i = 0; i + 1 < given.owners.size(); i += 2)
+    routes.owners.emplace(given.owners[i], check_node(given.owners[i + 1]));
+  reactor.router().set_routes(std::move(routes));
 }
 
-Number ReactorBinding::close_blocked_clients_of(const std::string& ip) {
+Number ReactorBinding::close_blocked_clients_of(const std::string& ip, bool only_database_ports) {
   int closed = 0;
   reactor.connections().for_each([&](Connection& c) {
     if (c.closing || c.dismissed || c.blocked != Blocked::kKeys || peer_of(c.socket.fd()).ip != ip) return;
+    if (only_database_ports && !c.flags.on_database_port) return;
     reactor.dismissals().dismiss(c);
     closed++;
   });
@@ -49,16 +61,12 @@ Number ReactorBinding::close_blocked_clients_of(const std::string& ip) {
 
 bool ReactorBinding::dismiss_slow_readers() { return reactor.dismissals().dismiss_slow_readers(); }
 
-void ReactorBinding::drain_primary_port_clients() {
-  for (const bool tls : {false, true}) reactor.primary_port(tls).drain_sockets();
-}
+void ReactorBinding::drain_routed_clients() { reactor.router().drain_sockets(); }
 
-void ReactorBinding::drop_primary_port_clients() { reactor.drop_primary_port_sockets(); }
+void ReactorBinding::drop_routed_clients() { reactor.router().drop_sockets(); }
 
-PrimaryPortClients ReactorBinding::primary_port_clients() {
-  const PrimaryPort &plain = reactor.primary_port(false), &secure = reactor.primary_port(true);
-  return {.relayed = plain.relayed_clients() + secure.relayed_clients(),
-          .waiting = plain.waiting_clients() + secure.waiting_clients()};
+RoutedClients ReactorBinding::routed_clients() {
+  return {.relayed = reactor.router().relayed_clients(), .waiting = reactor.router().waiting_clients()};
 }
 
 int ReactorBinding::reserve_port() { return kept.reserved_port.take(); }

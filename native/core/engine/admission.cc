@@ -9,6 +9,7 @@
 #include "engine/cluster/key_migration.h"
 #include "engine/cluster/redirect.h"
 #include "engine/cluster/slot_export.h"
+#include "engine/database_ports.h"
 #include "engine/memory/client_limits.h"
 #include "engine/memory/database_limits.h"
 #include "engine/memory/eviction.h"
@@ -203,6 +204,8 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   const bool from_client = origin == Origin::kClient;
   c.last_command = &cmd;
   if (refuse_invalid(c, p)) return Verdict::kRefused;
+  if (c.flags.on_database_port && refuse_on_database_port(c, p)) [[unlikely]]
+    return Verdict::kRefused;
   // Checked before the redirect: if a key expires during its MIGRATE, an ASK would let a write reach the
   // target before the key's RESTORE.
   if (core_.migration != nullptr && waits_for_migration(core_, c, p)) [[unlikely]]
@@ -336,7 +339,20 @@ bool Admission::refuse_protected(Client& c, const Pending& p) {
           "this option in the configuration file, and then restart the server.");
 }
 
+bool Admission::refuse_on_database_port(Client& c, const Pending& p) {
+  // The client is being dismissed. It could follow no redirect, but it repeats a request that has no reply.
+  if (!serves_database(core_, c.db)) {
+    c.flags.close_after_reply = true;
+    return true;
+  }
+  const std::string error = database_port_refusal(c, p);
+  return !error.empty() && reject(c, p, error);
+}
+
 bool Admission::refuse_by_acl(Client& c, const Pending& p) {
+  // The default user needs no password, but may not use the database of this port.
+  if (c.flags.on_database_port && !c.flags.authenticated && (p.command->flags & kCmdNoAuth) == 0) [[unlikely]]
+    return reject(c, p, kNoAuth);
   const bool queueing = c.transaction != nullptr;
   // The conditions of EXEC are tested before any queued SELECT runs.
   const int db = queueing && !is_exec(c, *p.command) ? c.transaction->db : c.db;

@@ -95,6 +95,7 @@ class Admission {
   // transaction that it runs.
   bool refuse_invalid(Client& c, const Pending& p);
   bool refuse_protected(Client& c, const Pending& p);
+  bool refuse_on_database_port(Client& c, const Pending& p);
   bool refuse_by_acl(Client& c, const Pending& p);
   bool refuse_other_slot(Client& c, const Pending& p);
   bool refuse_on_disk_error(Client& c, const Pending& p, uint64_t flags);

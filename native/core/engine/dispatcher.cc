@@ -12,6 +12,7 @@
 #include "engine/admission.h"
 #include "engine/cluster/redirect.h"
 #include "engine/cluster/slot_sweeper.h"
+#include "engine/database_ports.h"
 #include "engine/memory/client_limits.h"
 #include "engine/memory/database_limits.h"
 #include "engine/replication/held_replies.h"
@@ -220,6 +221,8 @@ Executed Dispatcher::execute(Client& c, Pending& p) {
   // The client of a busy script cannot be sent an invalidation in the middle of its reply.
   if (core_.tracking.clients() > 0 && core_.busy == nullptr) [[unlikely]]
     core_.tracking.limit_keys();
+  if (c.flags.on_database_port) [[unlikely]]
+    confine_request(core_, c, &p);
   const Executed how = c.flags.primary || c.flags.slot_import ? execute_replicated(c, p)
                                                               : admit_and_dispatch(c, p, Origin::kClient).how;
   if (parts_.limits.is_measuring()) parts_.limits.end_execution(how != Executed::kDone);

@@ -23,8 +23,8 @@ void append_counted(std::string* out, Slice bytes) {
 
 }  // namespace
 
-bool KeyspaceSignals::has_subscribers() const {
-  return core_.pubsub.topics(TopicKind::kChannel) + core_.pubsub.topics(TopicKind::kPattern) != 0;
+bool KeyspaceSignals::has_subscribers(int db) const {
+  return core_.pubsub.topics(db, TopicKind::kChannel) + core_.pubsub.topics(db, TopicKind::kPattern) != 0;
 }
 
 void KeyspaceSignals::name_channel(Slice kind, int db, Slice name) {
@@ -33,25 +33,27 @@ void KeyspaceSignals::name_channel(Slice kind, int db, Slice name) {
   channel_.append("__:").append(name.data, name.size);
 }
 
-void KeyspaceSignals::publish(Slice message) { core_.pubsub.publish(channel_, message, nullptr, false); }
+void KeyspaceSignals::publish(int db, Slice message) {
+  core_.pubsub.publish(db, channel_, message, nullptr, false);
+}
 
 // "__keyspace@<db>__:<key>" carries the event name, and "__keyevent@<db>__:<event>" the key.
 void KeyspaceSignals::notify(uint32_t, const char* event, Slice key, int db) {
-  if (!has_subscribers()) return;
+  if (!has_subscribers(db)) return;
   const uint32_t flags = core_.keyspace.interest_notify;
   if ((flags & kNotifyKeyspace) != 0) {
     name_channel("__keyspace@", db, key);
-    publish(event);
+    publish(db, event);
   }
   if ((flags & kNotifyKeyevent) != 0) {
     name_channel("__keyevent@", db, event);
-    publish(key);
+    publish(db, key);
   }
 }
 
 // A command's fields share one message, as in Redis. Expired fields come in batches, whatever expired them.
 void KeyspaceSignals::notify_fields(const char* event, Slice key, std::span<const Slice> fields, int db) {
-  if (!has_subscribers()) return;
+  if (!has_subscribers(db)) return;
   const Slice name(event);
   const size_t batch = name == Slice("hexpired") ? Keyspace::kMaxFields : fields.size();
   for (size_t i = 0; i < fields.size(); i += batch)
@@ -68,7 +70,7 @@ void KeyspaceSignals::publish_fields(Slice event, Slice key, std::span<const Sli
       message_.push_back(',');
     }
     message_.pop_back();
-    publish(message_);
+    publish(db, message_);
   };
   if ((flags & kNotifySubkeyspace) != 0) {
     name_channel("__subkeyspace@", db, key);
@@ -89,7 +91,7 @@ void KeyspaceSignals::publish_fields(Slice event, Slice key, std::span<const Sli
     const size_t prefix = channel_.size();
     for (const Slice& field : fields) {
       channel_.erase(prefix).append(field.data, field.size);
-      publish(event);
+      publish(db, event);
     }
   }
   if ((flags & kNotifySubkeyspaceEvent) != 0) {

@@ -32,10 +32,10 @@ class KeyspaceSignals final : public Signals {
   void flushed(int db) override;
 
  private:
-  [[nodiscard]] bool has_subscribers() const;
+  [[nodiscard]] bool has_subscribers(int db) const;
   // Sets channel_ to "<kind><db>__:<name>".
   void name_channel(Slice kind, int db, Slice name);
-  void publish(Slice message);
+  void publish(int db, Slice message);
   void publish_fields(Slice event, Slice key, std::span<const Slice> fields, int db);
 
   Core& core_;

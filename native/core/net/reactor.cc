@@ -71,15 +71,10 @@ void Reactor::halt() {
   listeners_.close();
 }
 
-void Reactor::drop_primary_port_sockets() {
-  primary_port_.drop_sockets();
-  primary_tls_port_.drop_sockets();
-}
-
 void Reactor::drop_connections() {
   halt();
   engine_->propagator.abandon();
-  drop_primary_port_sockets();
+  router_.drop_sockets();
   connections_.for_each([this](Connection& c) { connections_.close(c); });
   dismissals_.drop();
 }
@@ -87,7 +82,7 @@ void Reactor::drop_connections() {
 void Reactor::shutdown() {
   listeners_.close();
   links_.close_all();
-  drop_primary_port_sockets();
+  router_.drop_sockets();
   connections_.for_each([this](Connection& c) {
     c.output_backlog = 0;  // no further turn would send the rest
     if (!c.closing) writer_.flush(c);
@@ -99,6 +94,8 @@ void Reactor::shutdown() {
 }
 
 void Reactor::on_ready(Connection& c, Readiness ready) {
+  if (c.awaits_header && !router_.take_header(c, ready.ended)) [[unlikely]]
+    return;
   // If the connection has ended, the write is tried too: after a TCP reset it fails, which closes the
   // connection.
   if ((ready.writable || ready.ended) && c.writing) writer_.on_writable(c);
@@ -148,8 +145,8 @@ void Reactor::turn() {
   if (committed) send_replies();
   if (dismissals_.has_work()) [[unlikely]]
     dismissals_.run();
-  if (primary_port_.has_work() || primary_tls_port_.has_work()) [[unlikely]]
-    run_primary_ports(began_us);
+  if (router_.has_work()) [[unlikely]]
+    run_router(began_us);
   finish_turn();
 }
 
@@ -265,13 +262,10 @@ void Reactor::send_replies() {
 // Relays run after the replies, which include a replica's acknowledgement, and get about as much time as the
 // rest of the turn took. However many bytes they have to move, they delay the next acknowledgement only so
 // long.
-void Reactor::run_primary_ports(uint64_t turn_began_us) {
+void Reactor::run_router(uint64_t turn_began_us) {
   constexpr uint64_t kMinShareUs = 250, kMaxShareUs = 5000;
-  for (PrimaryPort* const port : {&primary_port_, &primary_tls_port_}) {
-    if (!port->has_work()) continue;
-    const uint64_t now_us = mono_us();
-    port->run(now_us + std::clamp(now_us - turn_began_us, kMinShareUs, kMaxShareUs));
-  }
+  const uint64_t now_us = mono_us();
+  router_.run(now_us + std::clamp(now_us - turn_began_us, kMinShareUs, kMaxShareUs));
 }
 
 void Reactor::release_turn_memory() {
@@ -351,7 +345,7 @@ void Reactor::serve_while_busy() {
     replies_.shared().rewind(shared);
   }
   // A long command leaves the relays only these short visits, so they get their longest share.
-  run_primary_ports(0);
+  if (router_.has_work()) run_router(0);
   reader_.compact_parsers(busy);
   reader_.rewind(input);
   if (connections_.release_closed_while_busy(busy)) listeners_.resume();
@@ -366,8 +360,7 @@ void Reactor::wake_for_deadlines() {
   for (const uint64_t due :
        {engine_->loading.due_us(), engine_->saves.due_us(), engine_->exports.due_us(), links_.due_us(),
         migrate_links_.due_us(), engine_->defrag.due_us(), engine_->throttle.due_us(),
-        engine_->committer.due_us(), engine_->background.due_us(), primary_port_.due_us(),
-        primary_tls_port_.due_us(), dismissals_.due_us()}) {
+        engine_->committer.due_us(), engine_->background.due_us(), router_.due_us(), dismissals_.due_us()}) {
     if (due == 0) continue;
     const int64_t at = static_cast<int64_t>(due / 1000) + 1;
     if (next == 0 || at < next) next = at;

@@ -14,10 +14,10 @@
 #include "net/connections/dismissals.h"
 #include "net/connections/ended_drain.h"
 #include "net/connections/listeners.h"
-#include "net/group/primary_port.h"
 #include "net/outbound/migrate_links.h"
 #include "net/outbound/outbound_links.h"
 #include "net/replication/primary_share.h"
+#include "net/routing/router.h"
 #include "net/turn/fsync_group.h"
 #include "net/turn/journal_waker.h"
 #include "net/turn/request_runner.h"
@@ -63,8 +63,6 @@ class Reactor final : private ConnectionHandler {
   // further writes would be lost. Background work stops too, so the data stay as they are. Pending replies
   // are still sent.
   void halt();
-  // See PrimaryPort::drop_sockets().
-  void drop_primary_port_sockets();
   // halt(), and closes every connection without sending its pending replies, as a crash would.
   void drop_connections();
   // Closes everything after one last attempt to send pending replies.
@@ -74,7 +72,7 @@ class Reactor final : private ConnectionHandler {
   Listeners& listeners() { return listeners_; }
   ConnectionTable& connections() { return connections_; }
   Dismissals& dismissals() { return dismissals_; }
-  PrimaryPort& primary_port(bool tls) { return tls ? primary_tls_port_ : primary_port_; }
+  Router& router() { return router_; }
   ReplyWriter& writer() { return writer_; }
   ReplicaFeed& replica_feed() { return replica_feed_; }
   OutboundLinks& links() { return links_; }
@@ -94,7 +92,7 @@ class Reactor final : private ConnectionHandler {
   bool persist();
   void deliver();
   void send_replies();
-  void run_primary_ports(uint64_t turn_began_us);
+  void run_router(uint64_t turn_began_us);
   void release_turn_memory();
   void finish_turn();
   [[nodiscard]] bool cron_due() const;
@@ -120,9 +118,8 @@ class Reactor final : private ConnectionHandler {
   IoThreads io_threads_{&engine_->core, &engine_->held, poller_, &events_};
   ConnectionTable connections_{engine_, poller_, &turn_, &events_, &replies_, this};
   Dismissals dismissals_{&engine_->core, &engine_->held, poller_, &connections_, &io_threads_};
-  PrimaryPort primary_port_{&engine_->core, poller_, &connections_, &dismissals_, ListenerKind::kTcp};
-  PrimaryPort primary_tls_port_{&engine_->core, poller_, &connections_, &dismissals_, ListenerKind::kTls};
-  Listeners listeners_{&engine_->core, poller_, &connections_, &primary_port_, &primary_tls_port_};
+  Router router_{&engine_->core, poller_, &connections_, &dismissals_};
+  Listeners listeners_{&engine_->core, poller_, &connections_, &router_};
   OutboundLinks links_{&engine_->core, poller_, &connections_};
   MigrateLinks migrate_links_{&engine_->core, poller_};
   ReplicaFeed replica_feed_{

@@ -275,7 +275,7 @@ class Core {
         hooks(hooks),
         waiting(&keyspace),
         watched(&keyspace),
-        pubsub(&pushes),
+        pubsub(&pushes, &keyspace.whole),
         monitors(&pushes, &call_observers),
         tracking(&keyspace, &pushes, &clients, &rng, [this] { return executing(); }),
         replication(stream) {}

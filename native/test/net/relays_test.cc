@@ -1,4 +1,4 @@
-#include "net/group/relays.h"
+#include "net/routing/relays.h"
 
 #include <sys/socket.h>
 

@@ -1,3 +1,4 @@
+import { databasePorts } from '../database-ports.js';
 import {
   bool,
   DEBUG,
@@ -21,6 +22,17 @@ export const networking = [
     description: 'Addresses to listen on. A leading `-` marks one that may be unavailable.',
   }),
   int('port', 0, 65535, 6379, { description: 'TCP port; 0 for none.' }),
+  special('database-ports', databasePorts, {
+    description:
+      '[Ports](../guides/tenants.md) of whole databases, as pairs of databases and their first port: `1-99 6401`. Each value is merged into the previous one.',
+    origin: 'kvasir',
+    flags: IMMUTABLE,
+  }),
+  special('database-tls-ports', databasePorts, {
+    description: 'The same for TLS.',
+    origin: 'kvasir',
+    flags: IMMUTABLE,
+  }),
   text('unixsocket', null, { description: 'Path of a Unix socket to listen on.', flags: IMMUTABLE }),
   text('unixsocketgroup', null, { description: 'Group of the socket file.', flags: IMMUTABLE }),
   int('unixsocketperm', 0, 0o777, 0, {

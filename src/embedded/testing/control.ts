@@ -20,7 +20,7 @@ export interface Control {
   /** As reset(), but keeps what connected clients remember. */
   rewind(snapshot: Snapshot): Promise<void>;
   setFrozen(frozen: boolean): Promise<void>;
-  /** Closes the connections of `failover-port` that CLIENT KILL does not see. */
+  /** Closes the relayed connections, which CLIENT KILL does not see. */
   dropRelayedClients(): Promise<void>;
   /** Ends the server without a word to clients or peers, and keeps its data and identity for restart(). */
   crash(): Promise<void>;

@@ -59,7 +59,7 @@ export class Kit {
   }
 
   dropRelayedClients(): void {
-    this.server.native.reactor.dropPrimaryPortClients();
+    this.server.native.reactor.dropRoutedClients();
   }
 
   setFrozen(frozen: boolean): void {

@@ -1,4 +1,4 @@
-/** failover-port on real nodes. test/unit/group/primary-port.test.ts has the relay's own tests. */
+/** failover-port on real nodes. test/unit/group/failover-port.test.ts has the relay's own tests. */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';

@@ -7,6 +7,7 @@ import { parse } from 'yaml';
 import { packageRoot } from '../../../src/base/package-root.js';
 import { Config } from '../../../src/config/config.js';
 import { loadConfig, parseArguments } from '../../../src/config/file.js';
+import { connectTo, say, WHOLE } from '../../support/database-ports.js';
 import { errorOf, NAME, startGroup } from '../../support/group.js';
 import { httpClient } from '../../support/http.js';
 import { Kubernetes, PASSWORD } from '../../support/kubernetes.js';
@@ -95,6 +96,7 @@ test.each(['no', 'yes'])(
     };
     const users = shared === 'yes' ? ['--shared-users', 'yes', '--cluster-bus-password', 'bus'] : [];
     const [directory, port, busPort] = [temporaryDirectory(), await ports(), await ports()];
+    const databasePort = await freePort();
     const run = (...args: (string | number)[]) =>
       new ToolProcess([...KVASIR, 'group', 'start', '--dir', directory, ...args]);
     const increment = async (tool: ToolProcess) => {
@@ -106,6 +108,8 @@ test.each(['no', 'yes'])(
         ['AUTH', 'secret'],
         ['INCR', 'a'],
       ]);
+      const tenant = await connectTo(databasePort);
+      expect(await say(tenant, 'AUTH secret', 'INCR a')).toEqual(['OK', count]);
       expect(await tool.kill('SIGTERM')).toMatchObject({
         code: 0,
         stdout: expect.stringMatching(/witness, voter, pid.*Group stopped/s),
@@ -126,6 +130,7 @@ test.each(['no', 'yes'])(
           '--',
           '--cluster-port',
           busPort,
+          ...[...WHOLE, '--database-ports', 7, databasePort],
           ...users,
         ),
       ),

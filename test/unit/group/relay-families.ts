@@ -1,4 +1,4 @@
-/** Runs in a network namespace for primary-port.test.ts. Prints what a client of each IP family gets from a primary of each. */
+/** Runs in a network namespace for failover-port.test.ts. Prints what a client of each IP family gets from a primary of each. */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
@@ -22,13 +22,15 @@ for (const host of ADDRESSES) {
   await once(createServer((socket) => socket.end('+OK\n')).listen(PRIMARY_PORT, host), 'listening');
 }
 for (const address of ADDRESSES) {
-  reactor.leadPortTo(false, 5000, {
+  const primary = {
     host: 'primary',
     port: PRIMARY_PORT,
+    tlsPort: 0,
     isSelf: false,
+    isUp: true,
     addresses: [address],
-    source: '',
-  });
+  };
+  reactor.setRoutes({ nodes: [primary], primary: 0, owners: [], source: '', patienceMs: 5000 });
   for (const host of ADDRESSES) process.stdout.write(await text(connect(RELAY_PORT, host)));
 }
 process.exit();

@@ -59,6 +59,13 @@ cluster-node-timeout 5000
 # A change of users on one pod reaches all. This file and the Secret only supply the first users.
 shared-users yes
 {{- end }}
+{{- with .Values.databaseServices }}
+
+# Each of these ports has a Service, and leads to the owner of its database.
+{{- range . }}
+database-{{ if $.Values.tls.existingSecret }}tls-{{ end }}ports {{ int . }} {{ include "kvasir.databasePort" . }}
+{{- end }}
+{{- end }}
 
 # The names under which the Services lead to the HTTP ports.
 http-allowed-hosts {{ include "kvasir.httpHosts" . }}

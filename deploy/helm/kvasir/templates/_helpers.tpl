@@ -44,6 +44,7 @@ The values under "{{ $mode }}" have no effect with mode={{ $.Values.mode }}. {{ 
 {{- if eq .Values.mode "group" }} {{ .Values.group.name }}{{ end -}}
 {{- if and .Values.tls.existingSecret (ne .Values.mode "server") }} with TLS{{ end -}}
 {{- if and (not .Values.auth.sharedUsers) (ne .Values.mode "server") }} without shared users{{ end -}}
+{{- if eq .Values.mode "cluster" }}{{ with include "kvasir.firstWholeDatabase" . }} with whole databases from {{ . }}{{ end }}{{ end -}}
 {{- end -}}
 
 {{- define "kvasir.isPersistent" -}}
@@ -72,6 +73,17 @@ The values under "{{ $mode }}" have no effect with mode={{ $.Values.mode }}. {{ 
 
 {{- define "kvasir.restPort" -}}
 {{- with get .Values.config "rest-port" | int }}{{ . }}{{ end -}}
+{{- end -}}
+
+{{/* Takes a database's number. The port on which the pods serve it. */}}
+{{- define "kvasir.databasePort" -}}
+{{- add 20000 . -}}
+{{- end -}}
+
+{{/* Empty if no database is whole. */}}
+{{- define "kvasir.firstWholeDatabase" -}}
+{{- $first := get .Values.config "first-whole-database" | toString -}}
+{{- if regexMatch "^[0-9]+$" $first }}{{ $first }}{{ end -}}
 {{- end -}}
 
 {{- define "kvasir.secretName" -}}

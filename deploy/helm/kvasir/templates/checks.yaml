@@ -42,6 +42,16 @@
 {{- fail "The pods or their Service already use the port in config.rest-port." }}
 {{- end }}
 {{- end }}
+{{- $firstWhole := include "kvasir.firstWholeDatabase" . }}
+{{- $countName := eq .Values.mode "cluster" | ternary "cluster-databases" "databases" }}
+{{- $count := get .Values.config $countName | default (eq .Values.mode "cluster" | ternary 1 16) | int }}
+{{- range .Values.databaseServices }}
+{{- if or (not $firstWhole) (lt (int .) (int $firstWhole)) }}
+{{- fail (printf "databaseServices names database %d, which is not whole. Set config.first-whole-database." (int .)) }}
+{{- else if ge (int .) $count }}
+{{- fail (printf "databaseServices names database %d, but there are only %d. Raise config.%s." (int .) $count $countName) }}
+{{- end }}
+{{- end }}
 
 {{- /* When Kubernetes refuses a StatefulSet, Helm has already changed the ConfigMap, so these checks come first. */}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvasir.name" .) }}

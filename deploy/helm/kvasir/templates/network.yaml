@@ -66,6 +66,20 @@ spec:
     app.kubernetes.io/name: {{ $name }}
   ports:
     - { name: http, port: 9121, targetPort: http }
+{{- range .Values.databaseServices }}
+---
+# Database {{ int . }}, as a standalone server. The port's name leaves out the pods that an upgrade has not reached.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-db-{{ int . }}
+  {{- include "kvasir.metadata" (list $ dict dict) }}
+spec:
+  selector:
+    app.kubernetes.io/name: {{ $name }}
+  ports:
+    - { name: client, port: 6379, targetPort: db-{{ int . }} }
+{{- end }}
 {{- if eq .Values.mode "cluster" }}
 ---
 # Only the nodes need the cluster bus.
@@ -83,6 +97,9 @@ spec:
     - ports:
         - port: 6379
         - port: 9121
+        {{- range .Values.databaseServices }}
+        - port: {{ include "kvasir.databasePort" . }}
+        {{- end }}
     - ports:
         - port: 16379
       from:

@@ -154,6 +154,9 @@ spec:
             {{- with include "kvasir.restPort" . }}
             - { name: rest, containerPort: {{ . }} }
             {{- end }}
+            {{- range .Values.databaseServices }}
+            - { name: db-{{ int . }}, containerPort: {{ include "kvasir.databasePort" . }} }
+            {{- end }}
           # Passes while the node loads or synchronizes. Only five minutes without any answer fail it.
           livenessProbe:
             httpGet: { path: /healthz, port: http, scheme: HTTP{{ if .Values.tls.existingSecret }}S{{ end }} }

@@ -170,6 +170,9 @@ bool ClientFilter::any(const Terms& t, const Client& c, bool value) {
 
 bool ClientFilter::matches(const Core& core, const Client& c, const Client& me) const {
   if (skip_me_ && &c == &me) return false;
+  if (me.flags.on_database_port &&
+      (c.db != me.db || c.flags.replica || c.flags.primary || c.flags.slot_import || c.flags.slot_export))
+    return false;
   if (max_age_s_ != 0 && core.mono_s - c.created_ms / 1000 < max_age_s_) return false;
   if (idle_s_ != 0 && core.mono_s - c.last_interaction_s < idle_s_) return false;
   return !any(is_, c, false) && !any(not_, c, true);

@@ -11,8 +11,9 @@ namespace kvasir {
 namespace {
 
 void capa_command(Call& call) {
-  // Unknown capabilities are ignored, for forward compatibility.
-  for (int i = 2; i < call.argc(); i++) {
+  // Unknown capabilities are ignored, for forward compatibility. A redirect would take the client of a
+  // database's port to an ordinary port, and so out of its database.
+  for (int i = 2; i < call.argc() && !call.client.flags.on_database_port; i++) {
     if (equals_nocase(call.arg(i), "redirect")) call.client.flags.capa_redirect = true;
   }
   call.reply().ok();

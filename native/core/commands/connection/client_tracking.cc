@@ -28,7 +28,9 @@ bool parse_tracking(Call& call, TrackingArgs* args) {
       int64_t id = 0;
       if (!parse_i64(call.arg(++i), &id)) return call.not_an_integer(), false;
       o.redirect = static_cast<uint64_t>(id);
-      if (!call.core.clients.contains(o.redirect)) {
+      const auto target = call.core.clients.find(o.redirect);
+      if (target == call.core.clients.end() ||
+          (call.client.flags.on_database_port && target->second->db != call.client.db)) {
         reply.error("ERR The client ID you want redirect to does not exist");
         return false;
       }
@@ -55,7 +57,10 @@ bool compatible(Call& call, const TrackingArgs& args) {
   Reply& reply = call.reply();
   const TrackingOptions& o = args.options;
   const ClientTracking* now = call.client.tracking.get();
-  if (!o.bcast && !args.prefixes.empty()) {
+  if (o.bcast && call.client.flags.on_database_port) {
+    reply.error(
+        "ERR BCAST is not allowed on the port of a database, because it reports the keys of all databases");
+  } else if (!o.bcast && !args.prefixes.empty()) {
     reply.error("ERR PREFIX option requires BCAST mode to be enabled");
   } else if (now != nullptr && now->options.bcast != o.bcast) {
     reply.error(

@@ -13,8 +13,6 @@ namespace kvasir {
 
 namespace {
 
-constexpr const char* kWrongPass = "WRONGPASS invalid username-password pair or user is disabled.";
-
 void ping_command(Call& call) {
   if (call.argc() > 2) {
     call.reply().error("ERR wrong number of arguments for 'ping' command");
@@ -44,6 +42,8 @@ void select_command(Call& call) {
     call.reply().errorf("ERR value is out of range, value must between %d and %d", INT_MIN, INT_MAX);
   } else if (index < 0 || index >= call.ks().databases()) {
     call.reply().error("ERR DB index is out of range");
+  } else if (!call.core.pubsub.may_enter(call.client, static_cast<int>(index))) {
+    call.reply().error(PubSub::kOtherChannelsError);
   } else {
     call.client.db = call.client.chosen_db = static_cast<int>(index);
     call.reply().ok();
@@ -67,11 +67,9 @@ void auth_command(Call& call) {
     user = call.arg(1);
     password = call.arg(2);
   }
-  if (authenticate(call.core, call.client, user, password)) {
-    call.reply().ok();
-  } else {
-    call.reply().error(kWrongPass);
-  }
+  if (const char* const error = authenticate(call.core, call.client, user, password))
+    return call.reply().error(error);
+  call.reply().ok();
 }
 
 void hello_reply(Call& call) {
@@ -88,7 +86,7 @@ void hello_reply(Call& call) {
   reply.bulk("id");
   reply.integer(static_cast<int64_t>(call.client.id));
   reply.bulk("mode");
-  reply.bulk(call.ks().clustered() ? "cluster" : "standalone");
+  reply.bulk(call.ks().clustered() && !call.client.flags.on_database_port ? "cluster" : "standalone");
   reply.bulk("role");
   reply.bulk(call.core.is_replica() ? "replica" : "master");
   reply.bulk("modules");
@@ -154,9 +152,9 @@ void hello_command(Call& call) {
       return;
     }
   }
-  if (auth != 0 && !authenticate(call.core, c, call.arg(auth), call.arg(auth + 1))) {
-    reply.error(kWrongPass);
-    return;
+  if (auth != 0) {
+    if (const char* const error = authenticate(call.core, c, call.arg(auth), call.arg(auth + 1)))
+      return reply.error(error);
   }
   if (!c.flags.authenticated) {
     reply.error(
@@ -199,7 +197,7 @@ void reset_command(Call& call) {
   call.core.tracking.disable(&c);
   call.core.pubsub.forget(&c);
   c.flags.pubsub = false;
-  c.db = c.chosen_db = 0;
+  if (!c.flags.on_database_port) c.db = c.chosen_db = 0;
   c.reply.resp = static_cast<uint8_t>(call.core.settings.client_default_resp);
   set_default_user(call.core, c);
   c.name.clear();

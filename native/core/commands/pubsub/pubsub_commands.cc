@@ -86,8 +86,10 @@ void publish_to_cluster(const Call& call, bool sharded) {
 
 template <bool kSharded>
 void publish_command(Call& call) {
+  // All subscribers of a whole database are on its owner.
+  const bool crosses_bus = call.ks().clustered() && !call.ks().whole.contains(call.client.db);
   // The message reaches the cluster bus as a JavaScript string, whose limit is just below 512 MB.
-  if (call.ks().clustered() && call.arg(1).size + call.arg(2).size > (511 << 20)) {
+  if (crosses_bus && call.arg(1).size + call.arg(2).size > (511 << 20)) {
     return call.reply().error("ERR channel and message must not exceed 511 MB together in cluster mode");
   }
   const bool in_group = call.core.cluster.state().myself != ClusterMap::kNobody && !call.ks().clustered();
@@ -96,16 +98,16 @@ void publish_command(Call& call) {
     return call.reply().error("ERR Only the group itself publishes on the channels of Sentinel");
   }
   StrBuf* const buf = call.bufs == nullptr ? nullptr : call.bufs[2];
-  const size_t receivers = call.core.pubsub.publish(call.arg(1), call.arg(2), buf, kSharded);
+  const size_t receivers = call.core.pubsub.publish(call.client.db, call.arg(1), call.arg(2), buf, kSharded);
   if (kSharded && call.core.slot_stats.on()) {
     std::string frame;
     Pushes::encode_bulks(&frame, 2, 3, {{"smessage", 8}, call.arg(1), call.arg(2)});
     call.core.slot_stats.add(call.core.slot_stats.slot, {.bytes_out = receivers * frame.size()});
   }
   // In cluster mode the bus delivers the message to the other nodes, including our replicas.
-  if (call.ks().clustered()) {
+  if (crosses_bus) {
     publish_to_cluster(call, kSharded);
-  } else if (call.propagating()) {
+  } else if (!call.ks().clustered() && call.propagating()) {
     call.propagation().force_to_replicas();
   }
   call.reply().integer(static_cast<int64_t>(receivers));
@@ -121,7 +123,7 @@ void channels_command(Call& call) {
   Reply& reply = call.reply();
   const Output::Mark mark = reply.begin_aggregate();
   int64_t n = 0;
-  call.core.pubsub.each_name(kKind, [&](Slice name) {
+  call.core.pubsub.each_name(call.client.db, kKind, [&](Slice name) {
     if (call.argc() == 3 && !glob_match(call.arg(2), name)) return;
     reply.bulk(name);
     n++;
@@ -135,12 +137,12 @@ void numsub_command(Call& call) {
   reply.array((call.argc() - 2) * 2);
   for (int i = 2; i < call.argc(); i++) {
     reply.bulk(call.arg(i));
-    reply.integer(static_cast<int64_t>(call.core.pubsub.subscribers(kKind, call.arg(i))));
+    reply.integer(static_cast<int64_t>(call.core.pubsub.subscribers(call.client.db, kKind, call.arg(i))));
   }
 }
 
 void numpat_command(Call& call) {
-  call.reply().integer(static_cast<int64_t>(call.core.pubsub.topics(TopicKind::kPattern)));
+  call.reply().integer(static_cast<int64_t>(call.core.pubsub.topics(call.client.db, TopicKind::kPattern)));
 }
 
 }  // namespace

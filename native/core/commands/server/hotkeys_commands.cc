@@ -9,7 +9,9 @@ namespace {
 
 void hotkeys_get_command(Call& call) {
   call.core.hot_keys.rotate_if_due(mono_us());
-  const std::vector<HotKeys::Entry> entries = call.core.hot_keys.hottest();
+  std::vector<HotKeys::Entry> entries = call.core.hot_keys.hottest();
+  std::erase_if(entries,
+                [&](const HotKeys::Entry& entry) { return !may_use_database(call.client.user, entry.db); });
   Reply& reply = call.reply();
   reply.array(static_cast<int64_t>(entries.size()));
   for (const HotKeys::Entry& entry : entries) {

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/database_ports.h"
 #include "engine/waits.h"
 #include "state/core.h"
 #include "state/messaging/pubsub.h"
@@ -71,6 +72,7 @@ void apply_group_state(Core& core, Waits& waits, ClusterMap::State state) {
   const bool led = leads_group(core);
   core.has_led_group |= led;
   core.cluster.set(std::move(state));
+  dismiss_clients_of_lost_databases(core, waits);
   if (led && !leads_group(core)) dismiss_clients(core, waits);
 }
 

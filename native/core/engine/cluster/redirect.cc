@@ -2,6 +2,7 @@
 
 #include "commands/json_marks.h"
 #include "engine/cluster/slot_sweeper.h"
+#include "engine/database_ports.h"
 #include "engine/scripting/scripts.h"
 #include "engine/waits.h"
 #include "state/core.h"
@@ -258,6 +259,7 @@ void apply_cluster_state(Core& core, Waits& waits, SlotSweeper& sweeper, Cluster
   const auto tracked = core.tracking.interested() ? exclusive_slots(map) : std::bitset<kSlotCount>();
   std::vector<int> withheld = withheld_slots(core.keyspace, state);
   core.cluster.set(std::move(state), std::move(withheld));
+  dismiss_clients_of_lost_databases(core, waits);
   if (tracked.any()) core.tracking.slots_left(tracked & ~exclusive_slots(map));
   core.hot_keys.forget_slots(core.keyspace.whole, [&](int slot) { return !map.in_shard(slot); });
   // Redirects clients that are blocked on keys now served elsewhere, since they would wait forever.

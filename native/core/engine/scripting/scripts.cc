@@ -6,6 +6,7 @@
 #include "engine/admission.h"
 #include "engine/cluster/group.h"
 #include "engine/cluster/redirect.h"
+#include "engine/database_ports.h"
 #include "engine/dispatcher.h"
 #include "engine/memory/database_limits.h"
 #include "engine/stats/command_stats.h"
@@ -198,6 +199,7 @@ std::optional<ProgramCall> Scripts::begin(const Call& call) {
   c.flags.readonly = call.client.flags.readonly;
   c.flags.asking = call.client.flags.asking;
   c.flags.no_touch = call.client.flags.no_touch;
+  c.flags.on_database_port = call.client.flags.on_database_port;
   c.flags.import_source = call.client.flags.import_source;
   slot_ = core_.keyspace.clustered() ? slot_of_command(core_, c.db, call.argv) : -1;
   return ProgramCall{
@@ -249,6 +251,9 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
       return kDenied + acl_denied(core_, execution_->client, *cmd, argv, verdict, AclContext::kScript);
     }
   }
+  if (runner_->client.flags.on_database_port) [[unlikely]] {
+    if (std::string error = database_port_refusal(runner_->client, p); !error.empty()) return error;
+  }
   if (read_only_ && (cmd->flags & (kCmdWrite | kCmdMayReplicate)) != 0) return kReadOnly;
   if ((cmd->flags & kCmdWrite) != 0 && !replaying) {
     if (core_.is_replica() && core_.keyspace.replica_read_only) {
@@ -295,6 +300,8 @@ Slice Scripts::call(std::span<const Slice> argv) {
   p.request.argc = static_cast<uint32_t>(argv.size());
   parts_.dispatcher.prepare(&p, nullptr);
   parts_.dispatcher.locate(&p, runner_->client.db);
+  if (c.flags.on_database_port) [[unlikely]]
+    confine_request(core_, c, &p);
   const std::string error = refusal(p, argv);
   if (!error.empty()) {
     if (p.command != nullptr) p.command->rejected++;

@@ -54,8 +54,8 @@ void CommandStats::log_command(const Client& c, const Command& command, std::spa
                               s.commandlog_large_reply_max_len};
   for (size_t i = 0; i < 3; i++) {
     if (limits[i] < 0 || lengths[i] == 0 || values[i] < limits[i]) continue;
-    parts_.commandlog.push(static_cast<CommandLogType>(i), argv, redacted_args, values[i], core_.wall_s,
-                           c.peer_address(), c.name, static_cast<size_t>(lengths[i]));
+    parts_.commandlog.push(static_cast<CommandLogType>(i), argv, redacted_args, values[i], core_.wall_s, c,
+                           static_cast<size_t>(lengths[i]));
   }
 }
 

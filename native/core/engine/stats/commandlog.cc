@@ -8,7 +8,7 @@ constexpr size_t kMaxArgBytes = 128;
 }  // namespace
 
 void CommandLog::push(CommandLogType type, std::span<const Slice> argv, uint64_t redacted, int64_t value,
-                      int64_t time_s, std::string peer, std::string client_name, size_t max_len) {
+                      int64_t time_s, const Client& client, size_t max_len) {
   Item item;
   const size_t n = argv.size() < kMaxArgs ? argv.size() : kMaxArgs;
   item.argv.reserve(n);
@@ -28,8 +28,9 @@ void CommandLog::push(CommandLogType type, std::span<const Slice> argv, uint64_t
   item.id = next_id_[t]++;
   item.time_s = time_s;
   item.value = value;
-  item.peer = std::move(peer);
-  item.client_name = std::move(client_name);
+  item.peer = client.peer_address();
+  item.client_name = client.name;
+  item.db = client.db;
   logs_[t].push_front(std::move(item));
   trim(type, max_len);
 }

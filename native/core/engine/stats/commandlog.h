@@ -26,10 +26,11 @@ class CommandLog {
     std::vector<std::string> argv;  // at most 32, each at most 128 bytes; truncation is marked as in Valkey
     std::string peer;
     std::string client_name;
+    int db;
   };
   // redacted: bit i hides argument i.
   void push(CommandLogType type, std::span<const Slice> argv, uint64_t redacted, int64_t value,
-            int64_t time_s, std::string peer, std::string client_name, size_t max_len);
+            int64_t time_s, const Client& client, size_t max_len);
   [[nodiscard]] const std::deque<Item>& items(CommandLogType type) const {
     return logs_[static_cast<size_t>(type)];
   }

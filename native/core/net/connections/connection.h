@@ -138,15 +138,16 @@ class Connection final : public Client, public Pollable {
   // buffered_at bytes of the first piece are consumed.
   std::deque<std::string> buffered;
   size_t buffered_at = 0, buffered_bytes = 0;
-  bool loopback = false;           // counts as local, as a peer on loopback or a Unix socket does
-  bool from_primary_port = false;  // see net/group/primary_port.h
-  bool in_process = false;         // has no descriptor: see net/direct/direct_clients.h
-  bool writing = false;            // waits for the socket to become writable
-  bool flush_queued = false;       // see ReplyWriter::queue_flush()
-  bool closing = false;            // see ConnectionTable::close()
-  bool dismissed = false;          // see dismissals.h
-  bool has_unparsed = false;       // unparsed input is left for later in this turn
-  bool touched = false;            // see ConnectionTable::touch()
+  bool loopback = false;            // counts as local, as a peer on loopback or a Unix socket does
+  bool from_failover_port = false;  // see net/routing/router.h
+  bool awaits_header = false;       // see Router::take_header()
+  bool in_process = false;          // has no descriptor: see net/direct/direct_clients.h
+  bool writing = false;             // waits for the socket to become writable
+  bool flush_queued = false;        // see ReplyWriter::queue_flush()
+  bool closing = false;             // see ConnectionTable::close()
+  bool dismissed = false;           // see dismissals.h
+  bool has_unparsed = false;        // unparsed input is left for later in this turn
+  bool touched = false;             // see ConnectionTable::touch()
   // Set from the time that a request blocks or is postponed until all saved requests have run.
   bool suspended = false;
   ConnectionEnd end;

@@ -135,7 +135,7 @@ Connection* ConnectionTable::insert(std::unique_ptr<Connection> c) {
 }
 
 Connection* ConnectionTable::admit(Socket socket, ListenerKind kind, bool loopback) {
-  DCHECK(kind != ListenerKind::kFailover && kind != ListenerKind::kFailoverTls);
+  DCHECK(kind <= ListenerKind::kUnix);
   Core& core = engine_->core;
   const int fd = socket.fd();
   const Subnets& subnets = core.settings.priority_subnets;

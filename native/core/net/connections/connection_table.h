@@ -19,8 +19,8 @@
 
 namespace kvasir {
 
-// The sockets of the last two go to a PrimaryPort (net/group/primary_port.h).
-enum class ListenerKind : uint8_t { kTcp, kTls, kUnix, kFailover, kFailoverTls };
+// The sockets of the last four go to the Router (net/routing/router.h).
+enum class ListenerKind : uint8_t { kTcp, kTls, kUnix, kFailover, kFailoverTls, kDatabase, kDatabaseTls };
 
 constexpr const char* kOtherAccountError =
     "DENIED Without a password, this embedded server serves only the account that runs it. "

@@ -46,7 +46,8 @@ bool is_abandoned_socket(const sockaddr_un& address) {
 class Listeners::Listener final : public Pollable {
  public:
   // Owns fd. For a Unix socket, the destructor also removes the socket file.
-  Listener(Listeners* owner, int fd, ListenerKind kind, std::string path, std::optional<int64_t> keepalive_s);
+  Listener(Listeners* owner, int fd, ListenerKind kind, int database, std::string path,
+           std::optional<int64_t> keepalive_s);
   ~Listener() override;
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;
@@ -56,6 +57,7 @@ class Listeners::Listener final : public Pollable {
   void on_ready(Readiness ready) override;
 
  private:
+  [[nodiscard]] bool is_routed() const { return kind_ > ListenerKind::kUnix; }
   void suspend();
   void log_error(int error);
   void set_options(int accepted);
@@ -65,6 +67,7 @@ class Listeners::Listener final : public Pollable {
   Listeners* owner_;
   int fd_;
   ListenerKind kind_;
+  RoutedPort routed_;  // if is_routed()
   std::string path_;
   Poller::Handle handle_ = nullptr;
   // Accepted sockets inherit their options from the listener, which saves five system calls each. The options
@@ -76,9 +79,14 @@ class Listeners::Listener final : public Pollable {
   int64_t error_logged_s_ = -1;
 };
 
-Listeners::Listener::Listener(Listeners* owner, int fd, ListenerKind kind, std::string path,
+Listeners::Listener::Listener(Listeners* owner, int fd, ListenerKind kind, int database, std::string path,
                               std::optional<int64_t> keepalive_s)
-    : owner_(owner), fd_(fd), kind_(kind), path_(std::move(path)), keepalive_s_(keepalive_s) {}
+    : owner_(owner),
+      fd_(fd),
+      kind_(kind),
+      routed_{database, kind == ListenerKind::kFailoverTls || kind == ListenerKind::kDatabaseTls},
+      path_(std::move(path)),
+      keepalive_s_(keepalive_s) {}
 
 Listeners::Listener::~Listener() {
   if (handle_ != nullptr) owner_->poller_.remove(handle_);
@@ -93,7 +101,7 @@ bool Listeners::Listener::start() {
 }
 
 void Listeners::Listener::suspend() {
-  suspended_ = true;
+  suspended_ = owner_->has_suspended_ = true;
   owner_->poller_.ignore(handle_);
 }
 
@@ -123,8 +131,7 @@ void Listeners::Listener::on_ready(Readiness ready) {
   if (!ready.readable) return;
   const Settings& settings = owner_->core_.settings;
   // A relay leaves the handshake to the primary.
-  const bool tls = kind_ == ListenerKind::kTls ||
-                   (kind_ == ListenerKind::kFailoverTls && owner_->primary_tls_port_.leads_here());
+  const bool tls = kind_ == ListenerKind::kTls || (routed_.tls && owner_->router_.leads_here(routed_));
   if (tls && owner_->connections_.handshakes().backlogged()) {
     owner_->backlogged_ = true;
     return suspend();
@@ -153,33 +160,29 @@ void Listeners::Listener::on_ready(Readiness ready) {
 
 // Returns the connection, if the server serves the socket itself.
 Connection* Listeners::Listener::pass_on(Socket accepted, bool loopback) {
-  if (kind_ == ListenerKind::kFailover) return owner_->primary_port_.accept(std::move(accepted), loopback);
-  if (kind_ == ListenerKind::kFailoverTls)
-    return owner_->primary_tls_port_.accept(std::move(accepted), loopback);
-  return owner_->connections_.admit(std::move(accepted), kind_, loopback);
+  if (is_routed()) return owner_->router_.accept(std::move(accepted), routed_, loopback);
+  Connection* const c = owner_->connections_.admit(std::move(accepted), kind_, loopback);
+  if (c != nullptr) c->awaits_header = kind_ != ListenerKind::kUnix && owner_->core_.keyspace.whole.any();
+  return c;
 }
 
 // A group's clients reach its primary through two accept queues. After a stall, a retry from one queue must
 // not pass the attempt that it replaces in the other. So connections that have already ended are read at
 // once, and do not count as new. A TLS client cannot have sent requests yet.
 bool Listeners::Listener::read_if_ended(Connection* c) {
-  if (c == nullptr || c->over_tls() || !owner_->primary_port_.leads_here() || !has_hung_up(c->socket.fd()))
+  if (c == nullptr || c->over_tls() || !owner_->router_.leads_here({}) || !has_hung_up(c->socket.fd()))
     return false;
   c->on_ready({.readable = true, .ended = true});
   return true;
 }
 
-Listeners::Listeners(Core* core, Poller* poller, ConnectionTable* connections, PrimaryPort* primary_port,
-                     PrimaryPort* primary_tls_port)
-    : core_(*core),
-      poller_(*poller),
-      connections_(*connections),
-      primary_port_(*primary_port),
-      primary_tls_port_(*primary_tls_port) {}
+Listeners::Listeners(Core* core, Poller* poller, ConnectionTable* connections, Router* router)
+    : core_(*core), poller_(*poller), connections_(*connections), router_(*router) {}
 
 Listeners::~Listeners() = default;
 
 void Listeners::resume() {
+  if (!std::exchange(has_suspended_, false)) return;
   for (const auto& listener : listeners_) listener->resume();
 }
 
@@ -222,7 +225,7 @@ ListenResult bind_tcp(const std::string& host, int port, bool mptcp, int* bound)
 }
 
 ListenResult Listeners::listen_tcp(const std::string& host, int port, int backlog, bool mptcp, uint32_t mark,
-                                   ListenerKind kind) {
+                                   ListenerKind kind, int database) {
   int fd = -1;
   if (ListenResult bound = bind_tcp(host, port, mptcp, &fd); !bound.error.empty()) return bound;
   std::optional<int64_t> keepalive_s;
@@ -236,7 +239,7 @@ ListenResult Listeners::listen_tcp(const std::string& host, int port, int backlo
   if (mark != 0) setsockopt(fd, SOL_SOCKET, SO_MARK, &mark, sizeof mark);
   ListenResult r;
   r.port = local_of(fd).port;
-  auto l = std::make_unique<Listener>(this, fd, kind, "", keepalive_s);
+  auto l = std::make_unique<Listener>(this, fd, kind, database, "", keepalive_s);
   if (!l->start()) return failed(-1, errno_text());
   listeners_.push_back(std::move(l));
   return r;
@@ -266,7 +269,8 @@ ListenResult Listeners::listen_unix(const std::string& path, int mode, const std
     }
   }
   if (::listen(fd, backlog) != 0) return failed(fd, "listen: " + errno_text());
-  auto l = std::make_unique<Listener>(this, fd, ListenerKind::kUnix, path, std::nullopt);
+  auto l = std::make_unique<Listener>(this, fd, ListenerKind::kUnix, RoutedPort::kAllDatabases, path,
+                                      std::nullopt);
   if (!l->start()) return failed(-1, errno_text());
   listeners_.push_back(std::move(l));
   return {};

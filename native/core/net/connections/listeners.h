@@ -1,4 +1,4 @@
-// The listening sockets. Accepted connections go to the ConnectionTable, or to a PrimaryPort.
+// The listening sockets. Accepted connections go to the ConnectionTable, or to the Router.
 #pragma once
 
 #include <memory>
@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "net/connections/connection_table.h"
-#include "net/group/primary_port.h"
 #include "net/poller.h"
+#include "net/routing/router.h"
 
 namespace kvasir {
 
@@ -24,14 +24,13 @@ ListenResult bind_tcp(const std::string& host, int port, bool mptcp, int* bound)
 
 class Listeners {
  public:
-  Listeners(Core* core, Poller* poller, ConnectionTable* connections, PrimaryPort* primary_port,
-            PrimaryPort* primary_tls_port);
+  Listeners(Core* core, Poller* poller, ConnectionTable* connections, Router* router);
   ~Listeners();
 
   // host: an address or a name; IPv6 if it has a colon. mptcp: Multipath TCP, which also accepts plain TCP.
-  // mark: SO_MARK, or 0. TLS requires Reactor::secure().
+  // mark: SO_MARK, or 0. TLS requires Reactor::secure(). `database` is that of a database's port, else -1.
   ListenResult listen_tcp(const std::string& host, int port, int backlog, bool mptcp, uint32_t mark,
-                          ListenerKind kind);
+                          ListenerKind kind, int database = RoutedPort::kAllDatabases);
   // mode and group apply to the socket file; 0 and "" keep the defaults.
   ListenResult listen_unix(const std::string& path, int mode, const std::string& group, int backlog);
   void close();
@@ -47,8 +46,9 @@ class Listeners {
   Core& core_;
   Poller& poller_;
   ConnectionTable& connections_;
-  PrimaryPort &primary_port_, &primary_tls_port_;
+  Router& router_;
   std::vector<std::unique_ptr<Listener>> listeners_;
+  bool has_suspended_ = false;
   bool backlogged_ = false;
 };
 

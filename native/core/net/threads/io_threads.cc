@@ -104,9 +104,9 @@ bool IoThreads::may_lend(const Connection& c) const {
   const bool authenticated = flags.authenticated || !core_.settings.auth_required;
   const bool replicates = c.replica != nullptr || c.is_replication_source() || flags.slot_export;
   return authenticated && !replicates && !c.suspended && !c.end.is_half_closed() && !c.in_ended_connections &&
-         !c.writing && !c.closing && !c.handshaking && !c.has_unparsed && c.buffered_bytes == 0 &&
-         !flags.close_after_reply && !flags.debugs_scripts && !c.has_backlog && !c.in_process &&
-         !held_.throttles(c);
+         !c.writing && !c.closing && !c.handshaking && !c.awaits_header && !c.has_unparsed &&
+         c.buffered_bytes == 0 && !flags.close_after_reply && !flags.debugs_scripts && !c.has_backlog &&
+         !c.in_process && !held_.throttles(c);
 }
 
 void IoThreads::place(Connection& c) {

@@ -9,6 +9,7 @@
 #include "state/clients/client_info.h"
 #include "state/core.h"
 #include "state/events.h"
+#include "state/messaging/sentinel_channels.h"
 #include "state/requests/key_access.h"
 
 namespace kvasir {
@@ -43,6 +44,12 @@ bool may_subscribe(const std::vector<AclPattern>& allowed, Slice name, bool patt
   return std::any_of(allowed.begin(), allowed.end(), [&](const AclPattern& p) {
     return pattern ? Slice(p.text()) == name : p.matches(name);
   });
+}
+
+// If all permissions come from roles or parentheses, the root selector has every database but no command.
+bool has_commands(const Selector& s) {
+  return s.all_commands || !s.first_arguments.empty() ||
+         std::ranges::any_of(s.commands, [](uint64_t bits) { return bits != 0; });
 }
 
 // Checks one request against each selector in turn.
@@ -110,8 +117,18 @@ class Check {
     return sound ? at : std::vector<int>();
   }
 
+  // Whether the request sends, receives or lists messages. Ending a subscription does not, and neither does
+  // following Sentinel's channels, which are the same in all databases.
+  [[nodiscard]] bool uses_channels() const {
+    if ((command_.flags & kCmdPubsub) == 0) return false;
+    if (!command_.has(Trait::kServesSubscriber)) return true;
+    return command_.names_channels() && !std::ranges::all_of(argv_.subspan(1), [](Slice name) {
+             return is_sentinel_channel(name.view());
+           });
+  }
+
   [[nodiscard]] AclVerdict check_databases(const Selector& s) const {
-    if ((command_.flags & kCmdAllDbs) != 0) {
+    if ((command_.flags & kCmdAllDbs) != 0 || command_.has(Trait::kReadsAllDatabases)) {
       for (int i = 0; i < core_.keyspace.databases(); i++) {
         if (!contains(s, i)) return {Denied::kDatabase, 0};
       }
@@ -124,7 +141,8 @@ class Check {
     }
     // The argc() test is for EXEC, which has keys only if it is given conditions.
     const bool touches = (command_.acl_categories & kTouchesData) != 0 ||
-                         command_.has(Trait::kReadsDatabase) || (has_keys(command_) && argc() > 1);
+                         command_.has(Trait::kReadsDatabase) || (has_keys(command_) && argc() > 1) ||
+                         (core_.keyspace.whole.any() && uses_channels());
     if (touches && !contains(s, db_)) return {Denied::kDatabase, 0};
     return {};
   }
@@ -252,6 +270,14 @@ bool has_denied_subscription(const Client& c, const std::vector<AclPattern>& all
          without_right(TopicKind::kShardChannel);
 }
 
+bool has_subscription_in_denied_database(const Client& c, const User& user) {
+  if (c.subscriptions == nullptr || may_use_database(&user, c.db)) return false;
+  return std::ranges::any_of(c.subscriptions->topics, [](const auto& topics) {
+    return std::ranges::any_of(topics,
+                               [](const auto& topic) { return !is_sentinel_channel(topic.first->name); });
+  });
+}
+
 }  // namespace
 
 AclVerdict check_selectors(const Core& core, const User& user, const Command& command,
@@ -322,14 +348,18 @@ std::optional<std::vector<int>> allowed_databases(const User& user) {
   if (!user.restricted) return std::nullopt;
   std::set<int> allowed;
   for (const Selector& s : user.selectors) {
-    // If all permissions come from roles or parentheses, the root selector has every database but no command.
-    const bool has_commands = s.all_commands || !s.first_arguments.empty() ||
-                              std::ranges::any_of(s.commands, [](uint64_t bits) { return bits != 0; });
-    if (!has_commands) continue;
+    if (!has_commands(s)) continue;
     if (s.all_databases) return std::nullopt;
     allowed.insert(s.databases.begin(), s.databases.end());
   }
   return std::vector<int>(allowed.begin(), allowed.end());
+}
+
+bool may_use_database(const User* user, int db) {
+  return user == nullptr || !user->restricted ||
+         std::ranges::any_of(user->selectors, [db](const Selector& s) {
+           return (s.all_databases || std::ranges::contains(s.databases, db)) && has_commands(s);
+         });
 }
 
 std::string acl_denied(Core& core, const Client& c, const Command& command, std::span<const Slice> argv,
@@ -353,6 +383,11 @@ void acl_auth_denied(Core& core, const Client& c, Slice user, Slice command) {
   core.counters.acl_denied[static_cast<size_t>(Denied::kAuth)]++;
   const AclContext context = c.flags.no_blocking ? AclContext::kMulti : AclContext::kToplevel;
   log_denied(core, c, Denied::kAuth, context, user, command);
+}
+
+void acl_port_denied(Core& core, const Client& c, Slice user) {
+  core.counters.acl_denied[static_cast<size_t>(Denied::kDatabase)]++;
+  log_denied(core, c, Denied::kDatabase, AclContext::kToplevel, user, std::to_string(c.db));
 }
 
 void acl_certificate_denied(Core& core, const Client& c, Slice name) {
@@ -389,14 +424,18 @@ void Users::set(Core& core, User user) {
   user.restricted = std::none_of(user.selectors.begin(), user.selectors.end(),
                                  [](const Selector& s) { return s.unrestricted(); });
   std::unique_ptr<User>& at = by_name_[user.name];
-  std::vector<AclPattern> left;
   if (at == nullptr) {
     at = std::make_unique<User>(std::move(user));
-  } else if (revokes_channels(*at, user, &left)) {
-    disconnect_clients(
-        core, [&](const Client& c) { return c.user == at.get() && has_denied_subscription(c, left); });
-    *at = std::move(user);
   } else {
+    if (std::vector<AclPattern> left; revokes_channels(*at, user, &left)) {
+      disconnect_clients(
+          core, [&](const Client& c) { return c.user == at.get() && has_denied_subscription(c, left); });
+    }
+    if (core.keyspace.whole.any() && allowed_databases(*at) != allowed_databases(user)) {
+      disconnect_clients(core, [&](const Client& c) {
+        return c.user == at.get() && has_subscription_in_denied_database(c, user);
+      });
+    }
     *at = std::move(user);
   }
   core.settings.auth_required = !standard_->open();

@@ -155,6 +155,9 @@ bool may_access_key(const Core& core, const User* user, const Command& command, 
 // The databases in which the user may run some command, in ascending order. Empty optional: all of them.
 std::optional<std::vector<int>> allowed_databases(const User& user);
 
+// Whether `db` is one of allowed_databases(). A null user may use all.
+bool may_use_database(const User* user, int db);
+
 // Where a request was refused, for ACL LOG.
 enum class AclContext : uint8_t { kToplevel, kMulti, kScript };
 
@@ -163,6 +166,9 @@ std::string acl_denied(Core& core, const Client& c, const Command& command, std:
                        AclVerdict verdict, AclContext context);
 // Counts a failed authentication as `user`, and adds it to ACL LOG.
 void acl_auth_denied(Core& core, const Client& c, Slice user, Slice command);
+
+// Counts a login as `user`, who may not use the database of the client's port, and adds it to ACL LOG.
+void acl_port_denied(Core& core, const Client& c, Slice user);
 
 // Counts a certificate whose name matches no user, and adds it to ACL LOG.
 void acl_certificate_denied(Core& core, const Client& c, Slice name);

@@ -2,6 +2,7 @@
 // derives from it; commands see only this.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -87,8 +88,9 @@ struct ClientFlags {
   // It took the web console's name in a HELLO while it could reset the command log. RESET keeps this flag.
   bool http_service : 1;
   bool protected_from_eviction : 1;
-  bool protocol_error : 1;  // it sent a malformed request
-  bool exposes_data : 1;    // its new output exposes data (engine/replication/held_replies.h)
+  bool on_database_port : 1;  // it stays in its database (engine/database_ports.h)
+  bool protocol_error : 1;    // it sent a malformed request
+  bool exposes_data : 1;      // its new output exposes data (engine/replication/held_replies.h)
 };
 
 struct Client {
@@ -104,6 +106,7 @@ struct Client {
   int db = 0;
   int chosen_db = 0;  // by SELECT; `db` differs after a login with acl-select-database
   Blocked blocked = Blocked::kNo;
+  std::array<char, 5> db_digits{};  // room for the argument of a SELECT that confine_request() rewrites
   User* user = nullptr;
   const Command* last_command = nullptr;
   const ResumedWait* resumed = nullptr;  // set while its blocked command is rerun

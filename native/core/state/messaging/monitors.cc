@@ -64,8 +64,9 @@ void Monitors::remove(Client* c) {
 }
 
 void Monitors::feed(const Client& c, std::span<const Slice> argv, uint64_t redacted) {
-  const auto receives = [](const Client* m) {
-    return !m->flags.reply_off && !m->flags.reply_skip && Pushes::receives(*m);
+  const auto receives = [&c](const Client* m) {
+    return !m->flags.reply_off && !m->flags.reply_skip && Pushes::receives(*m) &&
+           may_use_database(m->user, c.db);
   };
   if (std::ranges::none_of(clients_, receives)) return;
   const int64_t now_us = wall_us();

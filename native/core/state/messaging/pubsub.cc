@@ -31,19 +31,40 @@ size_t Subscriptions::memory() const {
   return n;
 }
 
-Topic* PubSub::find(TopicKind kind, Slice name) const {
-  const auto it = table(kind).find(name);
-  return it == table(kind).end() ? nullptr : it->get();
+const PubSub::Tables& PubSub::tables_of_whole(int db) const {
+  static const Tables kNone;
+  const auto it = by_database_.find(db);
+  return it == by_database_.end() ? kNone : it->second;
+}
+
+PubSub::Table& PubSub::table_to_change(int db, TopicKind kind) {
+  return (is_whole(db) ? by_database_[db] : shared_)[static_cast<size_t>(kind)];
+}
+
+Topic* PubSub::find(int db, TopicKind kind, Slice name) const {
+  const Table& topics = table(db, kind);
+  const auto it = topics.find(name);
+  return it == topics.end() ? nullptr : it->get();
+}
+
+size_t PubSub::all_topics(TopicKind kind) const {
+  size_t count = topics(kShared, kind);
+  for (const auto& [db, tables] : by_database_) count += tables[static_cast<size_t>(kind)].size();
+  return count;
+}
+
+bool PubSub::may_enter(const Client& c, int db) const {
+  return !c.flags.pubsub || db == c.db || (!is_whole(db) && !is_whole(c.db));
 }
 
 bool PubSub::subscribe(Client* c, TopicKind kind, Slice name) {
   if (c->subscriptions == nullptr) c->subscriptions = std::make_unique<Subscriptions>();
-  Topic* t = find(kind, name);
+  Topic* t = find(c->db, kind, name);
   if (t == nullptr) {
     auto fresh = std::make_unique<Topic>();
     fresh->name = name.str();
     t = fresh.get();
-    tables_[static_cast<size_t>(kind)].insert(std::move(fresh));
+    table_to_change(c->db, kind).insert(std::move(fresh));
   }
   if (!c->subscriptions->topics[static_cast<size_t>(kind)].emplace(t, t->clients.size()).second) return false;
   t->clients.push_back(c);
@@ -53,7 +74,7 @@ bool PubSub::subscribe(Client* c, TopicKind kind, Slice name) {
 }
 
 bool PubSub::unsubscribe(Client* c, TopicKind kind, Slice name) {
-  Topic* const t = find(kind, name);
+  Topic* const t = find(c->db, kind, name);
   if (t == nullptr || c->subscriptions == nullptr) return false;
   auto& subscribed = c->subscriptions->topics[static_cast<size_t>(kind)];
   const auto it = subscribed.find(t);
@@ -74,7 +95,7 @@ void PubSub::remove(Client* c, TopicKind kind, Topic* t, size_t at) {
     t->clients[at] = last;
     last->subscriptions->topics[static_cast<size_t>(kind)][t] = at;
   } else if (t->clients.empty()) {
-    Table& table = tables_[static_cast<size_t>(kind)];
+    Table& table = table_to_change(c->db, kind);
     table.erase(table.find(Slice(t->name)));
   }
 }
@@ -90,7 +111,7 @@ void PubSub::forget(Client* c) {
 
 void PubSub::leave_shard_channels(const std::function<bool(Slice)>& leaves) {
   std::vector<std::pair<std::string, std::vector<Client*>>> left;
-  for (const auto& t : table(TopicKind::kShardChannel)) {
+  for (const auto& t : table(kShared, TopicKind::kShardChannel)) {
     if (leaves(t->name)) left.emplace_back(t->name, t->clients);
   }
   for (const auto& [name, clients] : left) {
@@ -107,21 +128,27 @@ void PubSub::leave_shard_channels(const std::function<bool(Slice)>& leaves) {
   }
 }
 
-size_t PubSub::publish(Slice channel, Slice message, StrBuf* buf, bool sharded) {
+size_t PubSub::publish(int db, Slice channel, Slice message, StrBuf* buf, bool sharded) {
   PushBody body(message, buf);
   size_t receivers = 0;
   const Slice kind = sharded ? Slice("smessage", 8) : Slice("message", 7);
-  if (const Topic* const t = find(sharded ? TopicKind::kShardChannel : TopicKind::kChannel, channel)) {
+  if (const Topic* const t = find(db, sharded ? TopicKind::kShardChannel : TopicKind::kChannel, channel)) {
     receivers +=
         send_all(pushes_, *t, [&](const Client& c) { return pushes_->message(c, {kind, channel}, body); });
   }
   if (sharded) return receivers;
-  for (const auto& t : table(TopicKind::kPattern)) {
+  for (const auto& t : table(db, TopicKind::kPattern)) {
     if (!glob_match(t->name, channel)) continue;
     receivers += send_all(pushes_, *t, [&](const Client& c) {
       return pushes_->message(c, {{"pmessage", 8}, t->name, channel}, body);
     });
   }
+  return receivers;
+}
+
+size_t PubSub::publish_in_all_databases(Slice channel, Slice message) {
+  size_t receivers = publish(kShared, channel, message, nullptr, false);
+  for (const auto& [db, tables] : by_database_) receivers += publish(db, channel, message, nullptr, false);
   return receivers;
 }
 

@@ -4,6 +4,9 @@
 // list, so the cost of subscribing, unsubscribing and disconnecting does not depend on the number of other
 // subscribers. Invariant: topic->clients[i] == c exactly if c's subscriptions of that kind map the topic to
 // i; a topic without subscribers does not exist.
+//
+// Each whole database has its own topics, and all other databases share theirs. A client's topics are those
+// of its database, so a subscriber may select only a database that has the same (may_enter()).
 #pragma once
 
 #include <array>
@@ -16,6 +19,7 @@
 #include <vector>
 
 #include "base/hashing/hash.h"
+#include "base/hashing/whole_databases.h"
 #include "base/strings/slice.h"
 #include "state/messaging/push.h"
 
@@ -49,7 +53,14 @@ struct Subscriptions {
 
 class PubSub {
  public:
-  explicit PubSub(Pushes* pushes) : pushes_(pushes) {}
+  // As a database: any of those that are not whole.
+  static constexpr int kShared = -1;
+  static constexpr const char* kOtherChannelsError =
+      "ERR A subscriber cannot change into or out of a whole database. Unsubscribe first";
+
+  PubSub(Pushes* pushes, const WholeDatabases* whole) : pushes_(pushes), whole_(*whole) {}
+
+  [[nodiscard]] bool may_enter(const Client& c, int db) const;
 
   // False: nothing changed.
   bool subscribe(Client* c, TopicKind kind, Slice name);
@@ -57,23 +68,26 @@ class PubSub {
   // Ends all of a client's subscriptions without notifying it.
   void forget(Client* c);
 
-  // Ends the subscriptions to sharded channels for which leaves(name) is true, and notifies the subscribers.
+  // Ends the subscriptions to the shared sharded channels for which leaves(name) is true, and notifies the
+  // subscribers.
   void leave_shard_channels(const std::function<bool(Slice)>& leaves);
 
   // Sends to the subscribers of the channel and, unless it is sharded, of matching patterns. buf: the buffer
   // that holds the message, or nullptr. Returns the number of deliveries.
-  size_t publish(Slice channel, Slice message, StrBuf* buf, bool sharded);
+  size_t publish(int db, Slice channel, Slice message, StrBuf* buf, bool sharded);
+  size_t publish_in_all_databases(Slice channel, Slice message);
 
-  [[nodiscard]] size_t subscribers(TopicKind kind, Slice name) const {
-    const Topic* const t = find(kind, name);
+  [[nodiscard]] size_t subscribers(int db, TopicKind kind, Slice name) const {
+    const Topic* const t = find(db, kind, name);
     return t == nullptr ? 0 : t->clients.size();
   }
   // Clients with at least one subscription.
   [[nodiscard]] size_t clients() const { return clients_; }
-  [[nodiscard]] size_t topics(TopicKind kind) const { return table(kind).size(); }
+  [[nodiscard]] size_t topics(int db, TopicKind kind) const { return table(db, kind).size(); }
+  [[nodiscard]] size_t all_topics(TopicKind kind) const;
   template <class F>
-  void each_name(TopicKind kind, F f) const {
-    for (const auto& t : table(kind)) f(Slice(t->name));
+  void each_name(int db, TopicKind kind, F f) const {
+    for (const auto& t : table(db, kind)) f(Slice(t->name));
   }
 
  private:
@@ -92,13 +106,22 @@ class PubSub {
     }
   };
   using Table = std::unordered_set<std::unique_ptr<Topic>, NameHash, NameEqual>;
-  [[nodiscard]] const Table& table(TopicKind kind) const { return tables_[static_cast<size_t>(kind)]; }
-  [[nodiscard]] Topic* find(TopicKind kind, Slice name) const;
+  using Tables = std::array<Table, 3>;  // by TopicKind
+
+  [[nodiscard]] bool is_whole(int db) const { return db != kShared && whole_.contains(db); }
+  [[nodiscard]] const Table& table(int db, TopicKind kind) const {
+    return (is_whole(db) ? tables_of_whole(db) : shared_)[static_cast<size_t>(kind)];
+  }
+  [[nodiscard]] const Tables& tables_of_whole(int db) const;
+  Table& table_to_change(int db, TopicKind kind);
+  [[nodiscard]] Topic* find(int db, TopicKind kind, Slice name) const;
   void remove(Client* c, TopicKind kind, Topic* t, size_t at);
 
   Pushes* pushes_;
+  const WholeDatabases& whole_;
   size_t clients_ = 0;
-  std::array<Table, 3> tables_;  // by TopicKind
+  Tables shared_;
+  std::unordered_map<int, Tables> by_database_;  // of the whole databases that have had a subscriber
 };
 
 }  // namespace kvasir

@@ -36,7 +36,7 @@ bool Command::declares_only_keys() const {
       static_cast<uint32_t>(Trait::kInspectsKey) | static_cast<uint32_t>(Trait::kReadsOnlyKeys) |
       static_cast<uint32_t>(Trait::kLoadsStrings) | static_cast<uint32_t>(Trait::kMovesElements);
   return first_key > 0 && (flags & (kCmdWrite | kCmdReadonly)) != 0 && (flags & ~kDataFlags) == 0 &&
-         (traits & ~kDataTraits) == 0;
+         (traits & ~kDataTraits) == 0 && db_args == DbArgs::kNone;
 }
 
 CommandTable::CommandTable() : index_(kCommandIndexSize) {}

@@ -75,6 +75,9 @@ enum class Trait : uint32_t {
   kLoadsStrings = 1 << 19,
   kMovesElements = 1 << 20,
   kReadsDatabase = 1 << 21,
+  kReadsAllDatabases = 1 << 22,
+  kRefusedOnDatabasePort = 1 << 23,
+  kAllowedOnDatabasePort = 1 << 24,
   kUsesIndexes = 1 << 25,
 };
 

@@ -66,6 +66,8 @@ const PORT_PARAMETERS = [
   'failover-tls-port',
   'failover-sentinel-port',
 ];
+/** The first node relays these ports to the others. */
+const FIRST_NODE_PARAMETERS = ['database-ports', 'database-tls-ports'];
 /**
  * Parameters that the user cannot give, because the supervisor sets them or each node needs its own value.
  */
@@ -162,6 +164,7 @@ export function prepareNodes(root: string, manifest: Manifest): NodeLayout[] {
       `cluster-announce-ip ${host}`,
       ...parameters,
       ...ports,
+      ...(i === 0 ? [] : FIRST_NODE_PARAMETERS.map((name) => `${name} ""`)),
       ...listenerParameters(manifest.tls, port, parameters),
       `bind ${host}`,
       ...(manifest.name === undefined ? ['cluster-enabled yes'] : groupParameters(manifest, i)),

@@ -1,4 +1,4 @@
-#include "net/group/waiting_sockets.h"
+#include "net/routing/waiting_sockets.h"
 
 #include <utility>
 #include <vector>
@@ -24,7 +24,7 @@ WaitingSockets::Waiter::~Waiter() {
 
 void WaitingSockets::Waiter::on_ready(Readiness ready) {
   WaitingSockets& queue = owner;  // remove() destroys this object
-  if (ready.ended) queue.refuse_(queue.remove(*this).socket);
+  if (ready.ended) queue.refuse_(queue.remove(*this));
 }
 
 void WaitingSockets::add(UnreadClient client) {
@@ -36,7 +36,7 @@ void WaitingSockets::add(UnreadClient client) {
   waiter.client = std::move(client);
   set_low_water_mark(waiter.client.socket, kWaitingInputBytes);
   waiter.handle = poller_.add(waiter.client.socket.fd(), &waiter, true);
-  if (waiter.handle == nullptr) refuse_(remove(waiter).socket);
+  if (waiter.handle == nullptr) refuse_(remove(waiter));
 }
 
 UnreadClient WaitingSockets::remove(Waiter& waiter) {
@@ -47,7 +47,7 @@ UnreadClient WaitingSockets::remove(Waiter& waiter) {
 }
 
 void WaitingSockets::expire(uint64_t now_us) {
-  while (!queue_.empty() && due_us() <= now_us) refuse_(remove(queue_.front()).socket);
+  while (!queue_.empty() && due_us() <= now_us) refuse_(remove(queue_.front()));
 }
 
 void WaitingSockets::release(const std::function<void(UnreadClient)>& take) {
@@ -56,7 +56,7 @@ void WaitingSockets::release(const std::function<void(UnreadClient)>& take) {
   for (UnreadClient& client : clients) {
     // The poller may not have reported it yet.
     if (has_hung_up(client.socket.fd())) {
-      refuse_(std::move(client.socket));
+      refuse_(std::move(client));
     } else {
       take(std::move(client));
     }

@@ -9,8 +9,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import { ErrorBoundary } from '../../../src/base/error-boundary.js';
 import { Log } from '../../../src/base/log.js';
 import { Config } from '../../../src/config/config.js';
-import { PrimaryPort } from '../../../src/group/primary-port.js';
+import { FailoverPort } from '../../../src/group/failover-port.js';
 import { openAddon } from '../../../src/native/addon.js';
+import { Routes, type Target } from '../../../src/node/routes.js';
 import { freePort } from '../../support/kvasir.js';
 import { namespaceObstacle } from '../../support/namespaces.js';
 
@@ -27,22 +28,34 @@ async function start(serve: (socket: Socket) => void, nodeTimeout = 600_000) {
     { upcall: ignore, program: ignore, task: ignore, log: ignore, event: ignore, offsets: new Int32Array(1) },
   );
   const boundary = new ErrorBoundary(new Log(), expect.unreachable);
-  const relay = new PrimaryPort({ config, boundary, native }, false);
+  const listeners = new FailoverPort({ config, native }, 'failover');
+  const routes = new Routes({ config, boundary, native });
+  const relay = {
+    leadTo: (node: Target | null) =>
+      routes.leadTo(node === null ? { nodes: [] } : { nodes: [node], primary: node }),
+  };
   onTestFinished(() => {
-    relay.close();
+    listeners.close();
+    relay.leadTo(null);
     native.stop();
     primary.close();
   });
   const port = await freePort();
-  await relay.listen(port, 'failover');
+  await listeners.listen(port, 'failover');
   relay.leadTo(null);
   return {
     config,
     native,
     relay,
     open: () => connect({ port, host: '127.0.0.1', allowHalfOpen: true }).on('error', () => {}),
-    target: { host: '127.0.0.1', port: (primary.address() as AddressInfo).port, isSelf: false },
-    clients: () => native.reactor.primaryPortClients(),
+    target: {
+      host: '127.0.0.1',
+      port: (primary.address() as AddressInfo).port,
+      tlsPort: 0,
+      isSelf: false,
+      isUp: true,
+    },
+    clients: () => native.reactor.routedClients(),
   };
 }
 
@@ -83,7 +96,7 @@ test.each(['drained', 'led elsewhere'])(
     relay.leadTo(target);
     const client = open();
     await once(client, 'readable');
-    if (how === 'drained') native.reactor.drainPrimaryPortClients();
+    if (how === 'drained') native.reactor.drainRoutedClients();
     else relay.leadTo(null);
     const sending = setInterval(() => client.write('PING\r\n'), 1);
     onTestFinished(() => clearInterval(sending));
@@ -102,7 +115,7 @@ test('a drained relay does not wait for ever for a client that does not read', a
   );
   relay.leadTo(target);
   await once(open(), 'readable');
-  native.reactor.drainPrimaryPortClients();
+  native.reactor.drainRoutedClients();
   await expect.poll(clients).toEqual({ relayed: 0, waiting: 0 });
 });
 

@@ -1,4 +1,4 @@
-#include "net/group/relay.h"
+#include "net/routing/relay.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "net/routing/relay_header.h"
 #include "net/sockets/address.h"
 
 namespace kvasir {
@@ -62,6 +63,7 @@ Relay::Relay(Poller* poller, std::deque<Relay*>* ready, SourcePorts* ports, Unre
       ready_(*ready),
       ports_(*ports),
       destination_(std::move(destination)),
+      port_(client.port),
       is_client_loopback_(client.loopback),
       deadline_us_(client.deadline_us) {
   if (!client_.open(std::move(client.socket))) destination_.routes.clear();
@@ -75,7 +77,7 @@ Relay::~Relay() {
 
 UnreadClient Relay::take_client() {
   CHECK(!has_connected());
-  return {client_.release(), is_client_loopback_, deadline_us_};
+  return {client_.release(), port_, is_client_loopback_, deadline_us_};
 }
 
 void Relay::abandon_if_given_up(uint64_t stall_ms) {
@@ -108,8 +110,9 @@ Relay::Progress Relay::poll_progress() {
   if (phase_ == Phase::kDelivering)
     return is_delivered || has_hung_up(client_.socket.fd()) ? Progress::kDone : Progress::kReplying;
   const bool has_moved = std::exchange(has_moved_replies_, false);
-  return has_moved || !is_delivered || unread_bytes(server_.socket.fd()) > 0 ? Progress::kReplying
-                                                                             : Progress::kSilent;
+  if (has_moved || !is_delivered || unread_bytes(server_.socket.fd()) > 0) return Progress::kReplying;
+  return port_.is_database_port() && is_path_broken(server_.socket.fd()) ? Progress::kDone
+                                                                         : Progress::kSilent;
 }
 
 void Relay::enqueue() {
@@ -148,7 +151,30 @@ bool Relay::finish_connecting() {
   set_nodelay(fd);
   set_keepalive(fd, destination_.keepalive_s);
   destination_.routes = std::vector<RelayRoute>();
-  phase_ = Phase::kBothWays;
+  phase_ = port_.is_database_port() ? Phase::kAwaitingAcceptance : Phase::kBothWays;
+  if (has_connected()) return true;
+  std::string header = RelayHeader::encode(port_.database);
+  const iovec bytes{header.data(), header.size()};
+  // A server that has refused the connection may have sent its reason, so a failure is left to the next read.
+  static_cast<void>(server_.socket.send(&bytes, 1));
+  return true;
+}
+
+bool Relay::read_acceptance() {
+  char answer = 0;
+  const ssize_t n = recv(server_.socket.fd(), &answer, 1, MSG_PEEK);
+  if (n < 0 && is_temporary_error(errno)) {
+    server_.readable = errno == EINTR;
+    return true;
+  }
+  if (n <= 0) return false;
+  if (answer == RelayHeader::kAccepted) {
+    phase_ = Phase::kBothWays;
+    return server_.socket.receive(&answer, 1) == 1;
+  }
+  // The client gets the server's error, and the server none of the client's bytes.
+  phase_ = Phase::kRepliesOnly;
+  half_close();
   return true;
 }
 
@@ -214,6 +240,7 @@ bool Relay::move_replies(std::span<char> buffer) {
 bool Relay::has_work() const {
   if (phase_ == Phase::kNew || is_abandoned_) return true;
   if (phase_ == Phase::kConnecting) return server_.writable;
+  if (phase_ == Phase::kAwaitingAcceptance) return server_.readable;
   if (phase_ == Phase::kDelivering) return false;
   return can_move(server_, client_) || (phase_ == Phase::kBothWays && can_move(client_, server_));
 }
@@ -224,7 +251,7 @@ bool Relay::step(std::span<char, kReadBytes> buffer) {
   if (is_abandoned_ || (phase_ == Phase::kNew && !connect_next())) return false;
   for (int i = 0; i < kRelayReadsPerStep && has_work(); i++) {
     if (!has_connected()) {
-      if (!finish_connecting()) return false;
+      if (!(phase_ == Phase::kConnecting ? finish_connecting() : read_acceptance())) return false;
       continue;
     }
     if (phase_ == Phase::kBothWays && can_move(client_, server_) && !move_requests(buffer)) return false;

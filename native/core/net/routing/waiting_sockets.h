@@ -7,15 +7,15 @@
 #include <functional>
 #include <list>
 
-#include "net/group/unread_client.h"
 #include "net/poller.h"
+#include "net/routing/unread_client.h"
 
 namespace kvasir {
 
 class WaitingSockets {
  public:
   // `refuse` gets each socket whose client has hung up, or whose time is over.
-  WaitingSockets(Poller* poller, std::function<void(Socket)> refuse)
+  WaitingSockets(Poller* poller, std::function<void(UnreadClient)> refuse)
       : poller_(*poller), refuse_(std::move(refuse)) {}
 
   void add(UnreadClient client);
@@ -43,7 +43,7 @@ class WaitingSockets {
   UnreadClient remove(Waiter& waiter);
 
   Poller& poller_;
-  std::function<void(Socket)> refuse_;
+  std::function<void(UnreadClient)> refuse_;
   std::list<Waiter> queue_;  // by deadline
 };
 

@@ -3,12 +3,14 @@
 
 #include <cstdint>
 
+#include "net/routing/routed_port.h"
 #include "net/sockets/socket.h"
 
 namespace kvasir {
 
 struct UnreadClient {
   Socket socket;
+  RoutedPort port;
   bool loopback = false;     // its address
   uint64_t deadline_us = 0;  // it is refused if it is still waiting at this mono_us()
 };

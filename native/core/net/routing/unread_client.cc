@@ -1,4 +1,4 @@
-#include "net/group/unread_client.h"
+#include "net/routing/unread_client.h"
 
 #include <netinet/tcp.h>
 

@@ -1,4 +1,5 @@
-// Passes the bytes of one client to another server, and that server's bytes back, without reading them.
+// Passes the bytes of one client to another server, and that server's bytes back, without reading them. For a
+// database's port, that server must first accept the header (relay_header.h).
 #pragma once
 
 #include <deque>
@@ -6,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "net/group/source_ports.h"
-#include "net/group/unread_client.h"
 #include "net/poller.h"
+#include "net/routing/source_ports.h"
+#include "net/routing/unread_client.h"
 
 namespace kvasir {
 
@@ -44,7 +45,8 @@ class Relay {
   // in `ready`.
   [[nodiscard]] bool step(std::span<char, kReadBytes> buffer);
   // Until it has, nothing is read from the client.
-  [[nodiscard]] bool has_connected() const { return phase_ != Phase::kNew && phase_ != Phase::kConnecting; }
+  [[nodiscard]] bool has_connected() const { return phase_ >= Phase::kBothWays; }
+  [[nodiscard]] RoutedPort port() const { return port_; }
   // Why the last attempt to connect could not begin, if this host was the cause.
   enum class Shortage : uint8_t { kNone, kSourcePort, kDescriptor };
   [[nodiscard]] Shortage shortage() const { return shortage_; }
@@ -93,6 +95,7 @@ class Relay {
   enum class Phase : uint8_t {
     kNew,
     kConnecting,
+    kAwaitingAcceptance,  // of the header
     kBothWays,
     kRepliesOnly,  // the client's input has ended, or is not passed on any more
     kDelivering,   // the server has closed, and the client's host has yet to acknowledge the last replies
@@ -101,6 +104,7 @@ class Relay {
 
   bool connect_next();
   bool finish_connecting();
+  bool read_acceptance();
   bool move_requests(std::span<char> buffer);
   bool move_replies(std::span<char> buffer);
   static Moved move(Side& from, Side& to, std::span<char> buffer);
@@ -114,6 +118,7 @@ class Relay {
   int source_port_ = 0;  // once connected
   RelayDestination destination_;
   size_t next_route_ = 0;
+  const RoutedPort port_;
   const bool is_client_loopback_;
   const uint64_t deadline_us_;
   Side client_{this}, server_{this};

@@ -7,7 +7,7 @@
 #include <optional>
 #include <unordered_map>
 
-#include "net/group/relay.h"
+#include "net/routing/relay.h"
 
 namespace kvasir {
 
@@ -26,10 +26,11 @@ class Relays {
   // 0: never.
   [[nodiscard]] uint64_t due_us() const { return relays_.empty() ? 0 : next_run_us_; }
 
-  // Ends the relays that have not connected. The others pass on no further requests, and end when their
-  // clients have the server's last replies. They give up if the server stays silent for `silence_us` after it
-  // was told, and after `limit_us` in any case. A relay that is already dismissed keeps its terms.
-  void dismiss(uint64_t silence_us, uint64_t limit_us);
+  // Concerns the relays for whose port `silence_us` has a value. Ends those that have not connected. The
+  // others pass on no further requests, and end when their clients have the server's last replies. They give
+  // up if the server stays silent for that time after it was told, and after `limit_us` in any case. A relay
+  // that is already dismissed keeps its terms.
+  void dismiss(const std::function<std::optional<uint64_t>(RoutedPort)>& silence_us, uint64_t limit_us);
   // Ends all relays now.
   void drop();
 

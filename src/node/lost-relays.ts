@@ -4,17 +4,21 @@
  * connection, or its node has failed. A node that was stopped has closed them itself, and the clients beside it may still run.
  */
 import { HostNames } from '../bus/host-names.js';
-import type { Member } from './member.js';
-import type { PrimaryPortDependencies } from './primary-port.js';
+import type { ControllerNode } from '../controller/node/controller-node.js';
+import type { RoutesDependencies } from './routes.js';
 
 export class LostRelays {
   readonly #names = new HostNames();
   /** The announced hosts that were lost at the last update. */
   #lost = new Set<string>();
 
-  constructor(private readonly deps: PrimaryPortDependencies) {}
+  /** `onlyDatabasePorts`: no other client can have been relayed, because the nodes have no `failover-port`. */
+  constructor(
+    private readonly deps: RoutesDependencies,
+    private readonly onlyDatabasePorts: boolean,
+  ) {}
 
-  update({ node: { store, table } }: Member): void {
+  update({ store, table }: ControllerNode): void {
     const [lost, running] = [new Set<string>(), new Set<string>()];
     for (const node of store.state.nodes.values()) {
       const { ip, leaving, failingDisk } = node.description;
@@ -35,7 +39,10 @@ export class LostRelays {
     const { boundary, config, native } = this.deps;
     const found = (answer: string[] | string): void => {
       if (typeof answer === 'string' || !this.#lost.has(host)) return;
-      const closed = answer.reduce((sum, ip) => sum + native.reactor.closeBlockedClientsOf(ip), 0);
+      const closed = answer.reduce(
+        (sum, ip) => sum + native.reactor.closeBlockedClientsOf(ip, this.onlyDatabasePorts),
+        0,
+      );
       if (closed > 0)
         config.log('notice', `Closed ${closed} blocked clients from ${host}, whose node is lost.`);
     };

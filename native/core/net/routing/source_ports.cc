@@ -1,4 +1,4 @@
-#include "net/group/source_ports.h"
+#include "net/routing/source_ports.h"
 
 #include <algorithm>
 #include <cerrno>

@@ -1,4 +1,4 @@
-#include "net/group/relays.h"
+#include "net/routing/relays.h"
 
 #include <algorithm>
 #include <array>
@@ -58,15 +58,17 @@ void Relays::run_timers() {
   next_run_us_ = now_us + (has_dismissed_ ? kDismissalPollUs : kMaxIdleUs);
 }
 
-void Relays::dismiss(uint64_t silence_us, uint64_t limit_us) {
+void Relays::dismiss(const std::function<std::optional<uint64_t>(RoutedPort)>& silence_us,
+                     uint64_t limit_us) {
   const uint64_t now_us = mono_us();
-  remove_if([](const Entry& entry) { return !entry.relay->has_connected(); });
+  remove_if(
+      [&](const Entry& entry) { return !entry.relay->has_connected() && silence_us(entry.relay->port()); });
   for (auto& [relay, entry] : relays_) {
-    if (entry.dismissal) continue;
+    const std::optional<uint64_t> silence = silence_us(entry.relay->port());
+    if (entry.dismissal || !silence) continue;
     entry.relay->stop_requests();
-    entry.dismissal = {.half_close_us = now_us + kLastRequestsUs,
-                       .silence_us = silence_us,
-                       .deadline_us = now_us + limit_us};
+    entry.dismissal = {
+        .half_close_us = now_us + kLastRequestsUs, .silence_us = *silence, .deadline_us = now_us + limit_us};
     has_dismissed_ = true;
     next_run_us_ = std::min(next_run_us_, now_us + kDismissalPollUs);
   }
