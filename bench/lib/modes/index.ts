@@ -13,6 +13,7 @@ import { compressionBench } from './compression/main.js';
 import { consoleBench } from './console.js';
 import { costsBench } from './costs/main.js';
 import { sweepBench } from './costs/sweep.js';
+import { databasePortsBench } from './database-ports.js';
 import { deletionBench } from './deletion.js';
 import { durableBench } from './durable.js';
 import { embeddedBench } from './embedded/main.js';
@@ -217,6 +218,12 @@ export const MODES = {
     times: { rounds: 3, seconds: 2 },
     run: (s) => tenantsBench(s, requireBenchmark(s)),
     seconds: (s) => FLOODS.length * 3 * (1 + s.rounds * (0.5 + wholeSeconds(s.seconds))),
+  },
+  'database-ports': {
+    measures: "a database's port on its owner and through a relay, beside Valkey behind HAProxy",
+    times: { rounds: 3, seconds: 2 },
+    run: databasePortsBench,
+    seconds: (s) => 30 + s.rounds * (3 + 23 * (s.seconds + s.warmup)),
   },
   pressure: {
     measures:

@@ -11,6 +11,7 @@ export const PUBLISHED_RUNS: readonly string[] = [
   '--cluster --rounds 3',
   '--compression --rounds 3',
   '--costs --rounds 3 --seconds 0.5',
+  '--database-ports',
   '--deletion --rounds 3',
   '--durable --rounds 3',
   '--embedded --rounds 3',

@@ -1,4 +1,4 @@
-/** The cost of reaching the primary through one URL: a group's failover-port, and Valkey behind HAProxy. */
+/** The cost of reaching the primary through one URL: a port of a group that leads to it, and Valkey behind HAProxy. */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,6 +20,17 @@ const LOADS = [
   { title: 'GET, one client', send: 'get', clients: 1, pipeline: 1 },
   { title: 'GET, depth 32', send: 'get', clients: 50, pipeline: 32 },
 ] as const;
+
+export interface PortKind {
+  readonly name: string;
+  /** Those that give a node this port. */
+  arguments(port: number): string[];
+}
+
+const FAILOVER_PORT: PortKind = {
+  name: '`failover-port`',
+  arguments: (port) => ['--failover-port', `${port}`],
+};
 
 /** The CPU time that a process has used so far, in µs. */
 type CpuClock = () => number;
@@ -97,26 +108,26 @@ async function measure(route: Route, load: (typeof LOADS)[number], settings: Mod
   };
 }
 
-export async function oneUrlParagraphs(settings: ModeSettings): Promise<string[]> {
+export async function oneUrlParagraphs(settings: ModeSettings, kind = FAILOVER_PORT): Promise<string[]> {
   const { programs, cores, rounds, keys, valueSize } = settings;
-  const failoverPorts = [await freePort(), await freePort(), await freePort()];
+  const routedPorts = [await freePort(), await freePort(), await freePort()];
   const routes: Route[] = [];
   const stops: (() => void)[] = [];
   for (const program of programs) {
-    const servers = await startFilled(program, settings, cores[0], failoverPorts);
+    const servers = await startFilled(program, settings, cores[0], routedPorts.map(kind.arguments));
     const ownPort = { servers, ports: [servers[0].port] };
     stops.push(...servers.map((server) => () => server.kill()));
     if (program.id === 'kvasir') {
       routes.push(
         { ...ownPort, title: "Kvasir, the primary's own port" },
-        { servers, title: '`failover-port` of the primary', ports: failoverPorts.slice(0, 1) },
+        { servers, title: `${kind.name} of the primary`, ports: routedPorts.slice(0, 1) },
         {
           servers,
-          title: '`failover-port` of a replica',
-          ports: failoverPorts.slice(1, 2),
+          title: `${kind.name} of a replica`,
+          ports: routedPorts.slice(1, 2),
           relay: clockOf(servers[1]!),
         },
-        { servers, title: '`failover-port` of all three', ports: failoverPorts },
+        { servers, title: `${kind.name} of all three`, ports: routedPorts },
       );
     } else {
       const { port, clock, stop } = await startHaproxy(servers[0], cores[0]);

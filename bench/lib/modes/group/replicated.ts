@@ -18,17 +18,11 @@ const infoOf = async ({ client }: BenchServer) => parseInfo(await client.command
 async function startGroup(
   program: ServerProgram,
   cores: Cores,
-  failoverPorts: readonly number[],
+  nodeArguments: readonly (readonly string[])[],
 ): Promise<Servers> {
-  const ports = [...failoverPorts];
+  const remaining = [...nodeArguments];
   const start = async (core: number, args: string[]) =>
-    BenchServer.start(program, core, [
-      '--failover-group',
-      NAME,
-      '--failover-port',
-      `${ports.shift() ?? 0}`,
-      ...args,
-    ]);
+    BenchServer.start(program, core, ['--failover-group', NAME, ...(remaining.shift() ?? []), ...args]);
   const bus = await freePort();
   const primary = await start(cores[0], ['--cluster-port', `${bus}`]);
   const peer = `127.0.0.1:${primary.port}@${bus}`;
@@ -59,16 +53,16 @@ export async function caughtUp([primary, ...replicas]: Servers): Promise<void> {
     throw new Error(`a replica of ${serverName(primary.program.id)} dropped out during a run`);
 }
 
-/** Starts the servers, and writes the keys. The nodes of a group get `failoverPorts`, if there are any. */
+/** Starts the servers, and writes the keys. The nodes of a group get one element of `nodeArguments` each. */
 export async function startFilled(
   program: ServerProgram,
   { cores, own, keys, valueSize }: ModeSettings,
   replicaCore: number,
-  failoverPorts: readonly number[] = [],
+  nodeArguments: readonly (readonly string[])[] = [],
 ): Promise<Servers> {
   const placement = [cores[0], replicaCore] as const;
   const servers = await (program.id === 'kvasir'
-    ? startGroup(program, placement, failoverPorts)
+    ? startGroup(program, placement, nodeArguments)
     : startReplicated(program, placement));
   await caughtUp(servers);
   await own.fill(servers[0], [{ send: 'set', keyspace: keys, valueSize, requests: keys }]);
