@@ -14,7 +14,8 @@ import { UNLOADED } from './unloaded-files.js';
 
 const ADVICE =
   `This node's AOF was damaged, and is kept in ${UNLOADED}/. The node waits for a complete copy from its shard. If no ` +
-  'other node has one, stop this node, repair and restore its files, and delete this file';
+  'other node has one, stop this node, repair and restore its files, and delete this file. Then start it, and send it ' +
+  'GROUP FAILOVER TAKEOVER, or in a cluster CLUSTER FAILOVER TAKEOVER';
 
 export class DamageMark {
   #isSet: boolean;
@@ -45,7 +46,7 @@ export class DamageMark {
   }
 
   warnIfSet(): void {
-    if (this.#isSet) this.log.warning(`WARNING: ${ADVICE}: ${toUtf8(this.#path)}`);
+    if (this.#isSet) this.log.warning(`WARNING: ${toUtf8(this.#path)}: ${ADVICE}.`);
   }
 
   clear(): void {

@@ -36,7 +36,7 @@ export async function loadFile(
   if (server.ended) return;
   server.node?.loaded();
   // Not earlier, because a node identifies its copy by the files as they were loaded.
-  if (journal.isLive) aof.deleteIfObsolete();
+  journal.finishStart(() => aof.deleteIfObsolete());
 }
 
 /** For a server that starts empty without looking for files. */

@@ -549,6 +549,8 @@ export class Server implements ServerContext {
       isDurable: () => this.#isDurable,
       holdsLock: (snapshot) => this.rdb.lock.holds(snapshot),
       streamDb: () => this.replication.streamDb,
+      hasOwnData: () => !this.replication.following && !this.rdb.loader.discarded,
+      usedMemory: () => native.memory.stats(0, 0).used,
       maySave: () => !this.#isDatasetInconsistent && !this.rdb.saving && !this.aof.rewriting,
       save: () => this.rdb.startForJournal(),
     });

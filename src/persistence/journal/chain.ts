@@ -22,7 +22,7 @@ export interface Chain {
   readonly links: readonly Link[];
   /** The position after the last of them. */
   readonly position: Position;
-  /** The segments that have bytes which no crash explains. Writes after those may be missing. */
+  /** The segments that are gone, or have bytes which no crash explains. Writes after those may be missing. */
   readonly damaged: readonly string[];
   /** The latest time in any segment's header. */
   readonly time: number;
@@ -81,6 +81,15 @@ async function scan(snapshot: string, { id, length }: FoundSegment): Promise<Seg
   return last!;
 }
 
+/** The segments that later ones continue, but that are gone. Without a link, those may be of another snapshot. */
+function findMissing(byTime: readonly FoundSegment[], links: readonly Link[]): string[] {
+  if (links.length === 0) return [];
+  const later = byTime.slice(byTime.findIndex(({ id }) => id === links.at(-1)!.id) + 1);
+  // A position of length 0 is the random one of a save that has not finished.
+  const followed = later.flatMap(({ follows }) => /^(\w+)-[1-9]/.exec(follows)?.[1] ?? []);
+  return followed.filter((id) => !byTime.some((segment) => segment.id === id));
+}
+
 /** `start` is the snapshot's position. @throws after a file error */
 export async function findChain(snapshot: string, start: Position): Promise<Chain> {
   const { found, damaged } = readHeaders(snapshot);
@@ -97,5 +106,6 @@ export async function findChain(snapshot: string, start: Position): Promise<Chai
     links.push({ id: segment.id, begin: segment.length, findings });
     position = positionAt(segment.id, findings.end);
   }
-  return { links, position, damaged, time: byTime.at(-1)?.time ?? 0 };
+  const missing = findMissing(byTime, links);
+  return { links, position, damaged: [...damaged, ...missing], time: byTime.at(-1)?.time ?? 0 };
 }

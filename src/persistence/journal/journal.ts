@@ -5,18 +5,20 @@
  */
 import { dirname } from 'node:path';
 import { toUtf8 } from '../../base/bytes.js';
+import { counted } from '../../base/counted.js';
 import type { InfoField } from '../../base/info-field.js';
 import type { Log } from '../../base/log.js';
 import type { Config } from '../../config/config.js';
 import type { NativeServer } from '../../native/addon.js';
 import type { JournalFailure } from '../../native/journal.js';
 import { snapshotPathOf } from '../choice/facts.js';
+import { readRdbHeader } from '../choice/rdb-header.js';
 import { monotonicSeconds } from '../effects.js';
 import { sizeOf } from '../file-contents.js';
 import { keepUnloaded, UNLOADED } from '../unloaded-files.js';
 import { positionOfSnapshot } from './chain.js';
 import { accessLike, deleteFiles, measureSpace, syncFiles, WatchedFile } from './journal-files.js';
-import type { Replay } from './replay.js';
+import { type Replay, replicationAfter } from './replay.js';
 import {
   type JournalEffect,
   type JournalEvent,
@@ -43,6 +45,9 @@ export interface JournalDependencies {
   readonly holdsLock: (snapshot: string) => boolean;
   /** The database that the replication log has selected. */
   readonly streamDb: () => number;
+  /** The server is a primary whose data no failed full sync has discarded. */
+  readonly hasOwnData: () => boolean;
+  readonly usedMemory: () => number;
   /** The data are whole, and no snapshot is being written. */
   readonly maySave: () => boolean;
   /** Starts a background save whose failure stops no writes. */
@@ -80,6 +85,10 @@ const WARNINGS: Record<PauseCause, string | null> = {
   'snapshot-lost': 'the snapshot has been deleted or replaced',
 };
 
+const pauseWarning = (reason: string, savesItself: boolean): string =>
+  `WARNING: The journal is paused, because ${reason}. A crash loses the writes from now on, until ` +
+  (savesItself ? 'a save succeeds. The server retries by itself.' : 'the next save. Send BGSAVE to resume.');
+
 export class Journal {
   readonly #deps: JournalDependencies;
   #state = NO_JOURNAL;
@@ -90,6 +99,10 @@ export class Journal {
   /** The snapshot whose journal the start could not replay, until that is in `unloaded/`. */
   #rejected: string | null = null;
   #lastHeaderTime = 0;
+  /** The database that the replication log of the loaded files has selected. */
+  #loadedStreamDb = 0;
+  /** Runs once, when the journal is first live. */
+  #onLive: (() => void) | null = null;
   /** The monotonic second and the journal's size at the last look at its files. */
   #checked = { second: -1, size: -1 };
 
@@ -148,6 +161,8 @@ export class Journal {
     const { holdsLock, log, native } = this.#deps;
     const snapshot = this.#snapshot;
     if (replay.kind === 'rejected') this.#rejected = snapshot;
+    if (replay.kind === 'no-snapshot' && segmentPaths(snapshot).length > 0)
+      log.warning('The journal is not loaded, because its snapshot is missing. The next save deletes it.');
     const chain = replay.kind === 'found' ? replay.chain : null;
     const links = chain?.links.map(({ id, findings }) => ({ id, snapshot, length: findings.end, saves: -1 }));
     this.#step({ type: 'replayed', chain: links ?? [] });
@@ -155,10 +170,11 @@ export class Journal {
     const damaged = chain?.damaged.map((id) => toUtf8(segmentName(snapshot, id))) ?? [];
     if (damaged.length > 0) {
       log.warning(
-        `WARNING: The journal is damaged in ${damaged.join(' and ')}, so the writes after that place are missing. ` +
+        `WARNING: The journal is damaged or missing in ${damaged.join(' and ')}, so the writes after that place are lost. ` +
           `Its files will be kept in ${UNLOADED}/.`,
       );
-      if (holdsLock(snapshot)) keepUnloaded(dirname(snapshot), { linked: segmentPaths(snapshot) }, log);
+      if (holdsLock(snapshot))
+        keepUnloaded(dirname(snapshot), { snapshot, linked: segmentPaths(snapshot) }, log);
       else this.#rejected = snapshot;
     }
     this.#setAsideRejected();
@@ -166,17 +182,33 @@ export class Journal {
     this.#turnOn('start');
     if (chain === null || needsSave || damaged.length > 0) return;
     if (!syncFiles(dirname(snapshot), [snapshot, ...this.#pathsOf(links!)])) return;
-    this.#sweep(snapshot, links!);
+    this.#loadedStreamDb = Math.max(
+      0,
+      (replicationAfter(chain) ?? readRdbHeader(snapshot).position)?.streamDb ?? 0,
+    );
     this.#step({ type: 'loaded', position: chain.position, snapshot, id: newSegmentId() });
     native.journal.setDeferred(true);
   }
 
   /** The load has ended, and the replication position is restored. */
   start(): void {
+    const { log, native } = this.#deps;
     this.#isServing = true;
-    this.#deps.native.journal.setDeferred(false);
+    native.journal.setDeferred(false);
+    // Not before the load has succeeded, because the operator may put the previous snapshot back otherwise.
+    const removed = this.isLive ? this.#sweep(this.#snapshot, segmentsOf(this.#state)) : 0;
+    if (removed > 0) log.notice(`Removed ${counted(removed, 'journal file')} of another snapshot`);
     if (this.#isWanted && !this.isOn) this.#turnOn('start');
     this.#followSettings();
+  }
+
+  /** Called after the start's save, if it needed one. `onLive` runs now, or once a later save has ended the pause. */
+  finishStart(onLive: () => void): void {
+    if (this.isLive) onLive();
+    else if (this.isOn) {
+      this.#onLive = onLive;
+      this.#deps.log.warning(pauseWarning('the first save has failed', true));
+    }
   }
 
   #setAsideRejected(): void {
@@ -215,6 +247,7 @@ export class Journal {
 
   /** A shutdown step, after the final save. `discards`: the operator has asked for none. */
   shutDown(discards: boolean): void {
+    // Segments that stay must be synced first.
     if (discards && !this.#state.hasLastSaveFailed) this.#step({ type: 'turned-off', discards });
     this.close();
   }
@@ -235,8 +268,10 @@ export class Journal {
   /** A full sync has succeeded. `isOnDisk`: the snapshot has exactly its data. */
   synced(isOnDisk: boolean): void {
     const snapshot = this.#snapshot;
-    const position = isOnDisk && this.isOn ? positionOfSnapshot(snapshot) : null;
-    if (position === null) this.#step({ type: 'synced-diskless' });
+    // While the received file was loaded, the operator may have replaced it or changed `dbfilename`.
+    const isReceived = isOnDisk && this.isOn && this.#hasOwnSnapshot;
+    const position = isReceived ? positionOfSnapshot(snapshot) : null;
+    if (position === null) this.#step({ type: 'sync-ended' });
     else this.#step({ type: 'loaded', position, snapshot, id: newSegmentId() });
   }
 
@@ -289,15 +324,27 @@ export class Journal {
     if (!this.#isServing || !this.isOn) return;
     this.#followSettings();
     this.#observeWriter();
-    const [second, size] = [monotonicSeconds(), this.#size];
+    const second = monotonicSeconds();
+    if (second === this.#checked.second) return;
+    if (this.isLive) {
+      this.#onLive?.();
+      this.#onLive = null;
+    } else if (this.#deps.hasOwnData()) this.#step({ type: 'sync-ended' });
     const { mode, retry } = this.#state;
-    // An idle journal loses nothing, whatever happens to its files.
+    const size = this.#size;
     const isDue = mode.kind === 'paused' ? mode.savesItself : size !== this.#checked.size || retry.count > 0;
-    if (!isDue || second === this.#checked.second) return;
+    if (!isDue) {
+      // Without writes since the snapshot, nothing is lost whatever happens to the files.
+      if (this.isLive && size > 0) this.#checkNames();
+      this.#checked.second = second;
+      return;
+    }
     const space = this.#checkFiles();
     if (!this.#deps.maySave()) return;
     this.#checked = { second, size };
-    this.#step({ type: 'idle', now: second, space });
+    // The data may have shrunk since the snapshot for which the disk had no room.
+    const snapshot = this.isLive ? space.snapshot : Math.min(space.snapshot, this.#deps.usedMemory());
+    this.#step({ type: 'idle', now: second, space: { ...space, snapshot } });
   }
 
   /** Handles the event `journal`, which may come during a script. The next tick() may start a save. */
@@ -313,19 +360,26 @@ export class Journal {
     if (!isActive) this.pause(CAUSE_OF_FAILURE[failure], error);
   }
 
-  /** Pauses the journal if its files are no longer those that it left, or it takes too much space. */
+  /** Pauses the journal if it has lost a file, or takes too much space. */
   #checkFiles(): Space {
-    const { open, save } = this.#state;
-    const snapshot = this.#snapshot;
-    const space = measureSpace(snapshot, this.#size);
+    const space = measureSpace(this.#snapshot, this.#size);
     this.#checked.second = -1;
-    // A running save is about to replace both.
-    if (save === null && (this.#watched?.path !== snapshot || this.#watched.hasChanged))
-      this.pause('snapshot-lost');
-    else if (save === null && this.isLive && this.#lacksSegment) this.pause('segment-deleted');
-    else if (open !== null && lacksRoom(space)) this.pause('disk-space');
+    this.#checkNames();
+    const { open } = this.#state;
+    if (open !== null && lacksRoom(space)) this.pause('disk-space');
     else if (open !== null) this.#deps.native.journal.setReportAt(open.length + nextCheckAfter(space));
     return space;
+  }
+
+  #checkNames(): void {
+    // A running save is about to replace the snapshot and the segments.
+    if (this.#state.save !== null) return;
+    if (!this.#hasOwnSnapshot) this.pause('snapshot-lost');
+    else if (this.isLive && this.#lacksSegment) this.pause('segment-deleted');
+  }
+
+  get #hasOwnSnapshot(): boolean {
+    return this.#watched?.path === this.#snapshot && !this.#watched.hasChanged;
   }
 
   get #lacksSegment(): boolean {
@@ -357,12 +411,7 @@ export class Journal {
       log.notice(`The journal is paused until the next snapshot (${mode.cause}).`);
       return;
     }
-    log.warning(
-      `WARNING: The journal is paused, because ${warning}${detail && ` (${detail})`}. A crash loses the writes from now on, until ` +
-        (mode.savesItself
-          ? 'a save succeeds. The server retries by itself.'
-          : 'the next save. Send BGSAVE to resume.'),
-    );
+    log.warning(pauseWarning(`${warning}${detail && ` (${detail})`}`, mode.savesItself));
   }
 
   #apply(effect: JournalEffect): void {
@@ -400,7 +449,7 @@ export class Journal {
       name: segmentName(snapshot, id),
       id,
       header: formatHeader(id, { follows, time: this.#lastHeaderTime }),
-      streamDb: streamDb(),
+      streamDb: this.#isServing ? streamDb() : this.#loadedStreamDb,
       ...accessLike(snapshot),
     });
     // The first batch leads to a measurement of the space.
@@ -411,12 +460,12 @@ export class Journal {
     return segments.map(({ snapshot, id }) => segmentPath(snapshot, id));
   }
 
-  #sweep(snapshot: string, kept: readonly Segment[]): void {
-    if (!this.#deps.holdsLock(snapshot)) return;
+  /** Returns the number of files that it has deleted. */
+  #sweep(snapshot: string, kept: readonly Segment[]): number {
+    if (!this.#deps.holdsLock(snapshot)) return 0;
     const keptPaths = this.#pathsOf(kept);
-    deleteFiles(
-      segmentPaths(snapshot).filter((path) => !keptPaths.includes(path)),
-      this.#deps.log,
-    );
+    const others = segmentPaths(snapshot).filter((path) => !keptPaths.includes(path));
+    deleteFiles(others, this.#deps.log);
+    return others.length;
   }
 }

@@ -6,7 +6,7 @@
  * running save if it is paused.
  */
 import { check } from '../../base/check.js';
-import { isWorthSaving, type Space } from './space.js';
+import { isWastefulToSave, isWorthSaving, type Space } from './space.js';
 
 /** Names one state of the data. */
 export type Position = string;
@@ -57,8 +57,11 @@ export interface JournalState {
   /** The saves that have begun. */
   readonly saves: number;
   readonly hasLastSaveFailed: boolean;
-  /** The saves that the journal has started since it last worked for a while, and the earliest time of the next. */
-  readonly retry: { readonly count: number; readonly at: number };
+  /**
+   * The saves that the journal has started since it last worked for a while, and the earliest time of the next.
+   * `isWasteful`: the last one was for a journal far smaller than the snapshot, so even its success delays the next.
+   */
+  readonly retry: { readonly count: number; readonly at: number; readonly isWasteful: boolean };
 }
 
 /** `renamed`: the snapshot is in place, but a power loss may undo that. */
@@ -76,8 +79,8 @@ export type JournalEvent =
   /** The open segment has this length. */
   | { readonly type: 'written'; readonly length: number }
   | { readonly type: 'paused'; readonly cause: PauseCause }
-  /** A full sync has succeeded, and left no file with its data. */
-  | { readonly type: 'synced-diskless' }
+  /** A full sync has ended with whole data, which no file has. */
+  | { readonly type: 'sync-ended' }
   /** `isPartial`: the save runs inside a transaction, whose earlier writes have not been logged yet. */
   | {
       readonly type: 'save-began';
@@ -107,7 +110,7 @@ export interface JournalTransition {
   readonly effects: readonly JournalEffect[];
 }
 
-const NO_RETRY: JournalState['retry'] = { count: 0, at: 0 };
+const NO_RETRY: JournalState['retry'] = { count: 0, at: 0, isWasteful: false };
 const LONGEST_RETRY_DELAY = 300;
 /** After the journal has worked for so many seconds, a new failure gets its save at once. */
 const RECOVERED_AFTER = 60;
@@ -171,8 +174,9 @@ function nextTransition(state: JournalState, event: JournalEvent): JournalTransi
       return unchanged({ ...state, open: state.open && { ...state.open, length: event.length } });
     case 'paused':
       return pause(state, event.cause);
-    case 'synced-diskless':
-      if (state.mode.kind !== 'paused' || state.mode.cause !== 'full-sync') return unchanged(state);
+    case 'sync-ended':
+      if (state.mode.kind !== 'paused' || state.mode.cause !== 'full-sync' || state.mode.savesItself)
+        return unchanged(state);
       return unchanged({ ...state, mode: { ...state.mode, savesItself: true } });
     case 'save-began':
       return beginSave(state, event);
@@ -222,9 +226,12 @@ function sweep(state: JournalState, snapshot: string, saves: number): JournalTra
   return { state: next, effects: [{ type: 'sweep', snapshot, kept: segmentsOf(next) }] };
 }
 
-/** The segments of an earlier process stay, because its writes were on the disk before the operator's decision. */
+/**
+ * The segments of an earlier process stay, because its writes were on the disk before the operator's decision. After a failed
+ * save all stay, because the operator then only wants the server to take writes or to stop.
+ */
 function turnOff(state: JournalState, discards: boolean): JournalTransition {
-  const isDiscarded = ({ saves }: Segment) => discards && saves >= 0;
+  const isDiscarded = ({ saves }: Segment) => discards && !state.hasLastSaveFailed && saves >= 0;
   return then(closeSegment(state, { kind: 'off' }), (off) => deleteSegments(off, isDiscarded));
 }
 
@@ -262,14 +269,14 @@ function beginSave(
 function endSave(before: JournalState, outcome: SaveOutcome, now: number): JournalTransition {
   const { mode, open, save, saves } = before;
   check(save !== null, 'a save ends once');
-  const { count } = before.retry;
-  const isRoutine = outcome === 'durable' && mode.kind === 'live';
+  const { count, isWasteful } = before.retry;
+  const isRoutine = outcome === 'durable' && mode.kind === 'live' && !isWasteful;
   const delay = Math.min(2 ** (count - 1), LONGEST_RETRY_DELAY);
   const state = {
     ...before,
     save: null,
     hasLastSaveFailed: outcome === 'cancelled' ? before.hasLastSaveFailed : outcome !== 'durable',
-    retry: isRoutine || count === 0 ? NO_RETRY : { count, at: now + delay },
+    retry: isRoutine || count === 0 ? NO_RETRY : { count, at: now + delay, isWasteful },
   };
   switch (outcome) {
     case 'durable':
@@ -294,8 +301,10 @@ function saveIfNeeded(state: JournalState, now: number, space: Space): JournalTr
     mode.kind === 'paused'
       ? mode.savesItself && space.free > space.snapshot
       : mode.kind === 'live' && isWorthSaving(space);
-  if (isNeeded)
-    return { state: { ...state, retry: { ...retry, count: retry.count + 1 } }, effects: [{ type: 'save' }] };
+  if (isNeeded) {
+    const next = { ...retry, count: retry.count + 1, isWasteful: isWastefulToSave(space) };
+    return { state: { ...state, retry: next }, effects: [{ type: 'save' }] };
+  }
   const hasRecovered = mode.kind === 'live' && now >= retry.at + RECOVERED_AFTER;
   return unchanged(hasRecovered ? { ...state, retry: NO_RETRY } : state);
 }

@@ -21,6 +21,9 @@ export function isWorthSaving({ free, snapshot, journal }: Space): boolean {
   return journal > Math.max(snapshot, MIN_SAVED_BYTES) || journal > Math.max(0, free - snapshot) / 2;
 }
 
+/** The save would write over four times as much as it frees. */
+export const isWastefulToSave = ({ snapshot, journal }: Space): boolean => journal * 4 < snapshot;
+
 /** By how much the journal may grow before the space is measured again. Each of its bytes takes two from the margin. */
 export function nextCheckAfter(space: Space): number {
   return Math.floor(Math.max(MIN_CHECK_STEP, Math.min(margin(space), MIN_SAVED_BYTES) / 8));

@@ -73,6 +73,9 @@ test('a group whose members are all damaged has no primary until the operator ac
   await expect.poll(() => uptimeOf(nodes[0])).toBeGreaterThan(3);
   for (const node of nodes) {
     expect((await node.info()).role).not.toBe('master');
+    expect(await node.send('GROUP', 'FAILOVER', 'TAKEOVER')).toMatchObject({
+      message: expect.stringContaining('AOF was damaged'),
+    });
     await node.kill();
     rmSync(join(node.directory, 'dump.rdb.damaged'));
   }

@@ -1,7 +1,8 @@
 /** The journal of a server with save points, through crashes and on a failing disk. operator-histories.test.ts has the habits. */
 import { randomBytes } from 'node:crypto';
 import { copyFileSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { createServer } from 'kvasir';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { DiskServer } from '../../support/disk-servers.js';
@@ -282,6 +283,60 @@ describe('a pause', () => {
     expect(await server.client.send('GET', 'k')).toBe('2');
   });
 
+  test('begins also if the segment of an idle server is deleted', async () => {
+    const server = await start();
+    await server.client.send('INCR', 'k');
+    await setTimeout(2500);
+    rmSync(segmentsOf(server)[0]!);
+    await server.process.logged(/one of its files has been deleted.*The journal has resumed/s);
+    await crash(server);
+    expect(await server.client.send('GET', 'k')).toBe('1');
+  });
+
+  test('for a full sync ends if the replica is promoted with its old data', async () => {
+    const primary = await start('--rdb-key-save-delay', '100000', '--rdbcompression', 'no');
+    await primary.client.send('CONFIG', 'SET', 'journal', 'no');
+    await primary.client.send('DEBUG', 'POPULATE', 1000, 'key', 100_000);
+    const replica = await start('--repl-diskless-load', 'swapdb');
+    await replica.client.pipeline([
+      ['SET', 'ours', 1],
+      ['REPLICAOF', '127.0.0.1', primary.process.port],
+    ]);
+    await status(replica).toBe('paused');
+    await primary.process.kill();
+    await expect.poll(() => replica.client.send('REPLICAOF', 'NO', 'ONE')).toBe('OK');
+    expect(
+      await replica.client.pipeline([
+        ['INCR', 'ours'],
+        ['WAITAOF', 1, 0, 0],
+      ]),
+    ).toEqual([2, [1, 0]]);
+    await crash(replica);
+    expect(await replica.client.send('GET', 'ours')).toBe('2');
+  });
+
+  test('for a full sync does not end on another file that dbfilename names meanwhile', async () => {
+    const primary = await start();
+    await primary.client.send('DEBUG', 'POPULATE', 300, 'key', 100);
+    const replica = await start(
+      '--key-load-delay',
+      '5000',
+      '--loading-process-events-interval-bytes',
+      '1024',
+    );
+    copyFileSync(join(replica.disk.directory, 'dump.rdb'), join(replica.disk.directory, 'other.rdb'));
+    await replica.client.send('REPLICAOF', '127.0.0.1', primary.process.port);
+    await replica.process.logged(/Loading DB in memory/);
+    await replica.client.send('CONFIG', 'SET', 'dbfilename', 'other.rdb');
+    await linked(replica.client);
+    await primary.client.pipeline([
+      ['SET', 'new', 1],
+      ['WAIT', 1, 0],
+    ]);
+    expect(await replica.info('journal_pause_cause')).toBe('names-changed');
+    expect(namesIn(replica).filter((name) => name.startsWith('other'))).toEqual(['other.rdb']);
+  });
+
   test("does not keep BGSAVE from replacing the journal's own save", async () => {
     const server = await start();
     const held = server.disk.hold('sync', { path: 'temp-*', once: true });
@@ -306,11 +361,69 @@ describe('a start', () => {
     await server.launch();
     expect(server.process.log).toContain('The journal is damaged');
     expect(await server.client.send('LRANGE', 'k', 0, -1)).toEqual(['first']);
-    expect(readdirSync(unloadedIn(server))).toHaveLength(1);
+    expect(readdirSync(unloadedIn(server)).sort()).toEqual(['dump.rdb', basename(path)]);
     await server.client.send('RPUSH', 'k', 'next');
     await crash(server);
     expect(await server.client.send('LRANGE', 'k', 0, -1)).toEqual(['first', 'next']);
     expect(server.process.log).not.toContain('damaged');
+  });
+
+  test('keeps the segments after one that is missing', async () => {
+    const server = await start();
+    const paths: string[] = [];
+    for (let run = 0; run < 3; run++) {
+      if (run > 0) await crash(server);
+      await server.client.send('INCR', 'k');
+      paths.push(segmentsOf(server).find((path) => !paths.includes(path))!);
+    }
+    await server.process.kill();
+    rmSync(paths[1]!);
+    await server.launch();
+    expect(server.process.log).toContain(`damaged or missing in ${basename(paths[1]!)}`);
+    expect(await server.client.send('GET', 'k')).toBe('1');
+    expect(readdirSync(unloadedIn(server))).toContain(basename(paths[2]!));
+  });
+
+  test('that cannot load a snapshot leaves the journal of the previous one', async () => {
+    const server = await start();
+    await server.client.send('INCR', 'k');
+    await server.process.kill();
+    const snapshot = join(server.disk.directory, 'dump.rdb');
+    const original = readFileSync(snapshot);
+    writeFileSync(snapshot, 'VALKEY099 of a later release');
+    await expect(server.launch()).rejects.toThrow();
+    writeFileSync(snapshot, original);
+    await server.launch();
+    expect(await server.client.send('GET', 'k')).toBe('1');
+  });
+
+  test("of a replica keeps its primary's database until the link is up", async () => {
+    const primary = await start('--repl-ping-replica-period', '1000');
+    const replica = await start(
+      '--replicaof',
+      `127.0.0.1 ${primary.process.port}`,
+      '--replica-read-only',
+      'no',
+    );
+    await linked(replica.client);
+    await primary.client.pipeline([
+      ['SELECT', 5],
+      ['SET', 'before', 1],
+      ['WAIT', 1, 0],
+    ]);
+    await replica.process.kill('SIGTERM');
+    await primary.client.send('ACL', 'SETUSER', 'default', '-psync', '-sync');
+    await replica.launch();
+    await replica.client.send('SET', 'local', 1);
+    await replica.process.kill();
+    await primary.client.pipeline([
+      ['ACL', 'SETUSER', 'default', '+@all'],
+      ['SET', 'after', 1],
+    ]);
+    await replica.launch();
+    await replica.client.send('SELECT', 5);
+    await expect.poll(() => replica.client.send('GET', 'after')).toBe('1');
+    expect(await primary.info('sync_full')).toBe('1');
   });
 
   test('continues after a batch that a power loss has torn, without a warning', async () => {
@@ -375,6 +488,7 @@ describe('a start', () => {
     await server.launch();
     expect(await server.client.send('SET', 'k', 1)).toBe('OK');
     expect(await server.info('journal_status')).toBe('paused');
+    expect(server.process.log).toContain('The journal is paused, because the first save has failed');
     fault.end();
     await status(server).toBe('live');
   });
@@ -401,6 +515,13 @@ describe('SHUTDOWN NOSAVE', () => {
     const server = await start();
     server.disk.fail('write', { path: 'temp-*' });
     expect(await server.client.pipeline([['INCR', 'k'], ['SHUTDOWN']])).toEqual([1, expect.any(RespError)]);
+    expect(await shutDown(server)).toBe('1');
+  });
+
+  test('drops nothing if the save points were turned off after a failed save', async () => {
+    const server = await start();
+    server.disk.fail('write', { path: 'temp-*' });
+    await server.client.pipeline([['INCR', 'k'], ['SAVE'], ['CONFIG', 'SET', 'save', '']]);
     expect(await shutDown(server)).toBe('1');
   });
 

@@ -188,7 +188,8 @@ class Model {
   discard(): void {
     if (this.job !== null) this.endSave('cancelled');
     this.syncDirectory();
-    const floor = [this.found, this.snapshot?.data ?? ''].sort((a, b) => b.length - a.length)[0]!;
+    const spared = this.state.hasLastSaveFailed ? chainOf(this.snapshot, this.listed).data : this.found;
+    const floor = [spared, this.snapshot?.data ?? ''].sort((a, b) => b.length - a.length)[0]!;
     this.kept = floor;
     if (this.confirmed.length > floor.length) this.confirmed = floor;
     this.step({ type: 'turned-off', discards: true });
@@ -303,10 +304,24 @@ describe("the journal's own saves", () => {
       model.step({ type: 'paused', cause });
       model.step({ type: 'paused', cause: 'unlogged-change' });
       expect(savesAt(0)).toBe(false);
-      model.step({ type: 'synced-diskless' });
+      model.step({ type: 'sync-ended' });
       expect(savesAt(0)).toBe(cause === 'full-sync');
     },
   );
+
+  test.each([
+    [20, [0, 1, 3, 7]],
+    [25, [0, 1, 2, 3, 4, 5, 6, 7]],
+  ])('of 100 bytes for a journal of %d that fills the disk come at %j', (journal, expected) => {
+    const { model, savesAt } = live();
+    const times = [0, 1, 2, 3, 4, 5, 6, 7].filter((now) => {
+      if (!savesAt(now, { free: 130, snapshot: 100, journal })) return false;
+      model.beginSave();
+      model.step({ type: 'save-ended', outcome: 'durable', now });
+      return true;
+    });
+    expect(times).toEqual(expected);
+  });
 
   test('wait until the disk has room for a snapshot', () => {
     const { model, savesAt } = live();

@@ -65,6 +65,10 @@ export class Operations {
       done(session.isCopy ? HAS_TWIN : 'A takeover is in progress');
       return;
     }
+    if (this.world.data.awaitsCopy?.()) {
+      done("This node has no data, because its AOF was damaged. Use another node, or see this node's log.");
+      return;
+    }
     this.isTakingOver = true;
     this.#takeover = new Takeover(this.world, store, session, peers, (refusal) => {
       this.isTakingOver = false;
