@@ -24,8 +24,9 @@ export function groupFileName(config: Config): string {
 
 /** Why a cluster's node cannot start in the directory, or null. Each member of a group would become a cluster with all keys. */
 export function groupDirectoryRefusal({ directory }: Config): string | null {
+  if (directory.scratch !== null) return null;
   const path = joinPath(directory.path, GROUP_FILE);
-  if (directory.scratch !== null || !statSync(toPath(path), { throwIfNoEntry: false })?.size) return null;
+  if (!statSync(toPath(path), { throwIfNoEntry: false })?.size) return null;
   return `${path} shows that this node is a member of a group. Start it as one, and send GROUP LEAVE to each member, last to the primary. Then start only that primary with its data as a cluster node, and empty the other directories.`;
 }
 

@@ -1,9 +1,11 @@
 /** The settings that a node of a cluster and of a group have in common, from the configuration. */
+
 import { isIP } from 'node:net';
 import { type Announced, acceptable } from '../base/announced.js';
 import type { DatabaseLayout } from '../base/whole-databases.js';
 import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
+import { isAnyWhole } from '../config/databases.js';
 import { pulseInterval } from '../controller/node/timing.js';
 import type { ControllerSettings } from '../controller/node/world.js';
 
@@ -50,6 +52,7 @@ export function nodeSettings(config: Config, port: number, ownBusPort: number): 
   const busPort = config.int('cluster-announce-bus-port') || ownBusPort;
   return {
     nodeTimeout: config.int('cluster-node-timeout'),
+    hasWholeDatabases: isAnyWhole(config),
     allowReplicaMigration: config.bool('cluster-allow-replica-migration'),
     migrationBarrier: config.int('cluster-migration-barrier'),
     replicaNoFailover: config.choice('cluster-replica-no-failover') === 'yes',

@@ -31,6 +31,10 @@ export class DialectEvidence {
     this.#selectsOfEarlierFiles--;
   }
 
+  get commandFailed(): boolean {
+    return this.#commandFailed;
+  }
+
   get guessed(): boolean {
     return this.#selectsBeforeGuess >= 0;
   }

@@ -1,8 +1,10 @@
 /** The AOF at start-up: locks it, loads it if it is the newer file, and opens or creates it. */
+
 import { toPath } from '../base/bytes.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import type { Config } from '../config/config.js';
+import { isAnyWhole } from '../config/databases.js';
 import type { NativeServer } from '../native/addon.js';
 import { AofFatal } from './aof-files.js';
 import {
@@ -55,6 +57,7 @@ export function loadDependencies(
     isReadOnly: false,
     appendfilename: config.str('appendfilename'),
     loadTruncated: () => mayTruncate && config.bool('aof-load-truncated'),
+    hasWholeSlots: config.bool('cluster-enabled') && isAnyWhole(config),
     jsonDialect: config.choice('aof-json-dialect'),
     clear: () => {
       slots.loadBegins();

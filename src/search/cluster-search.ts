@@ -9,6 +9,7 @@ import { ErrorReply, OK, Raw, type Reply } from '../base/reply.js';
 import { ReplyError } from '../base/reply-reader.js';
 import { NodeError } from '../client/errors.js';
 import type { ClusterNode } from '../cluster/view/node.js';
+import { isWhole } from '../config/databases.js';
 import { INDEX_CHANGED_ERROR, SEARCH_ABANDONED_ERROR, SEARCH_TIMEOUT_ERROR } from '../native/constants.js';
 import { Attempts } from './attempts.js';
 import { Definitions, NO_VERSION } from './definitions.js';
@@ -71,7 +72,9 @@ export class ClusterSearch {
     const { boundary, config, log, native } = this.#deps;
     for (let db = 0; db < config.int('cluster-databases'); db++) {
       const key = `${node.id} ${db}`;
-      if (native.cluster.indexVersion(db) === NO_VERSION || this.#offers.has(key)) continue;
+      // The indexes of a whole database move with its slot.
+      if (isWhole(config, db) || native.cluster.indexVersion(db) === NO_VERSION || this.#offers.has(key))
+        continue;
       this.#offers.add(key);
       const offer = this.#definitions(db)
         .offer(node)

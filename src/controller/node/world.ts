@@ -20,6 +20,8 @@ export interface ControllerSettings {
   readonly replicaTimeout: number;
   readonly tlsReplication: boolean;
   readonly allowReplicaMigration: boolean;
+  /** A primary without slots stays a primary, because it may get a database again. */
+  readonly hasWholeDatabases?: boolean;
   readonly migrationBarrier: number;
 }
 

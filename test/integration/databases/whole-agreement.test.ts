@@ -81,8 +81,42 @@ test('a standalone server grows into a cluster', async () => {
     ['7', '7'],
     ['i'],
   ]);
+  // A primary that has given away its last database can take one again.
+  for (const to of [others[0]!, others[1]!])
+    await tool(
+      0,
+      'move-database',
+      seed,
+      '--db',
+      7,
+      '--to',
+      to,
+      '--plan-file',
+      `${temporaryDirectory()}/plan`,
+    );
+  expect(await (await inDatabase(added[1]!, 7)).send('FT._LIST')).toEqual(['i']);
+  expect(first.server.log).not.toContain('Cannot send the search indexes');
   const other = await startNode(...wholeOptions(2));
   expect(await tool(1, 'add-node', addressOf(other), seed)).toContain('first-whole-database differs');
+});
+
+test('a server whose AOF has a SWAPDB starts as a node only after a rewrite', async () => {
+  const { start, startServer } = await directory();
+  const before = await startServer();
+  await before.client.pipeline([
+    ['SELECT', 1],
+    ['SET', 'k', 'v'],
+    ['SWAPDB', 1, 2],
+  ]);
+  await before.server.stop();
+  await expect(start(...wholeOptions())).rejects.toThrow('let BGREWRITEAOF finish');
+  const again = await startServer();
+  await again.client.send('BGREWRITEAOF');
+  await again.server.logged(/Background AOF rewrite finished successfully/);
+  await again.server.stop();
+  expect(await (await start(...wholeOptions())).client.send('INFO', 'keyspace')).toMatch(
+    /^# Keyspace\r\ndb2:keys=1/,
+  );
 });
 
 test('the member of a group starts as a cluster node only after it has left', async () => {

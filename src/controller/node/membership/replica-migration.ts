@@ -27,7 +27,8 @@ export class ReplicaMigration {
     const lost = this.#slots;
     this.#slots = myShard?.slots ?? [];
     if (lost.length === 0 || this.role.stance.kind !== 'primary' || !data.mayLeaveShard()) return;
-    const owner = settings.allowReplicaMigration ? ownerOfLastSlots(state, myShard!, lost) : null;
+    const mayFollow = settings.allowReplicaMigration && !settings.hasWholeDatabases;
+    const owner = mayFollow ? ownerOfLastSlots(state, myShard!, lost) : null;
     if (owner !== null)
       this.#migrate(owner, 'Lost my last slot during slot migration. Reconfiguring myself as a replica of');
   }
