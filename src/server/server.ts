@@ -549,8 +549,15 @@ export class Server implements ServerContext {
       isDurable: () => this.#isDurable,
       holdsLock: (snapshot) => this.rdb.lock.holds(snapshot),
       streamDb: () => this.replication.streamDb,
-      hasOwnData: () => !this.replication.following && !this.rdb.loader.discarded,
-      usedMemory: () => native.memory.stats(0, 0).used,
+      dataAfterSync: () => {
+        const { following, replicaSide } = this.replication;
+        if (following) return replicaSide.status.state.phase === 'connected' ? 'whole' : null;
+        return this.rdb.loader.discarded ? 'discarded' : 'whole';
+      },
+      maxSnapshotSize: () => {
+        const isPlain = config.str('tier-dir') === '' && config.choice('value-compression') === 'no';
+        return isPlain ? native.memory.stats(0, 0).used : Infinity;
+      },
       maySave: () => !this.#isDatasetInconsistent && !this.rdb.saving && !this.aof.rewriting,
       save: () => this.rdb.startForJournal(),
     });

@@ -45,9 +45,10 @@ export interface JournalDependencies {
   readonly holdsLock: (snapshot: string) => boolean;
   /** The database that the replication log has selected. */
   readonly streamDb: () => number;
-  /** The server is a primary whose data no failed full sync has discarded. */
-  readonly hasOwnData: () => boolean;
-  readonly usedMemory: () => number;
+  /** Null while a replica waits for its primary. `discarded`: it was promoted after a broken full sync had emptied it. */
+  readonly dataAfterSync: () => 'whole' | 'discarded' | null;
+  /** No snapshot of the present data would be larger. */
+  readonly maxSnapshotSize: () => number;
   /** The data are whole, and no snapshot is being written. */
   readonly maySave: () => boolean;
   /** Starts a background save whose failure stops no writes. */
@@ -75,7 +76,7 @@ const WARNINGS: Record<PauseCause, string | null> = {
   'turned-on': null,
   'unlogged-change': null,
   'full-sync': null,
-  'failed-reload': 'DEBUG has failed to load the data again',
+  'failed-reload': 'a load has failed, and the snapshot may be the only copy of the data',
   'write-failed': 'a write to it has failed',
   'sync-failed': 'an fsync has failed',
   'slow-write': 'a write to it took more than a second',
@@ -173,8 +174,10 @@ export class Journal {
         `WARNING: The journal is damaged or missing in ${damaged.join(' and ')}, so the writes after that place are lost. ` +
           `Its files will be kept in ${UNLOADED}/.`,
       );
-      if (holdsLock(snapshot))
-        keepUnloaded(dirname(snapshot), { snapshot, linked: segmentPaths(snapshot) }, log);
+      // The valid writes are loaded, so a copy of the snapshot must not take the room of the next one.
+      const space = measureSpace(snapshot, 0);
+      const files = { linked: segmentPaths(snapshot), ...(space.free > 3 * space.snapshot && { snapshot }) };
+      if (holdsLock(snapshot)) keepUnloaded(dirname(snapshot), files, log);
       else this.#rejected = snapshot;
     }
     this.#setAsideRejected();
@@ -329,7 +332,7 @@ export class Journal {
     if (this.isLive) {
       this.#onLive?.();
       this.#onLive = null;
-    } else if (this.#deps.hasOwnData()) this.#step({ type: 'sync-ended' });
+    } else this.#followSync();
     const { mode, retry } = this.#state;
     const size = this.#size;
     const isDue = mode.kind === 'paused' ? mode.savesItself : size !== this.#checked.size || retry.count > 0;
@@ -343,8 +346,16 @@ export class Journal {
     if (!this.#deps.maySave()) return;
     this.#checked = { second, size };
     // The data may have shrunk since the snapshot for which the disk had no room.
-    const snapshot = this.isLive ? space.snapshot : Math.min(space.snapshot, this.#deps.usedMemory());
+    const snapshot = this.isLive ? space.snapshot : Math.min(space.snapshot, this.#deps.maxSnapshotSize());
     this.#step({ type: 'idle', now: second, space: { ...space, snapshot } });
+  }
+
+  /** A full sync may have ended in a promotion or a partial sync, and so without synced(). */
+  #followSync(): void {
+    const { mode } = this.#state;
+    const data = mode.kind === 'paused' && mode.cause === 'full-sync' ? this.#deps.dataAfterSync() : null;
+    if (data === 'whole') this.#step({ type: 'sync-ended' });
+    else if (data === 'discarded') this.pause('failed-reload');
   }
 
   /** Handles the event `journal`, which may come during a script. The next tick() may start a save. */

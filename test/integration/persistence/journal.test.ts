@@ -293,18 +293,30 @@ describe('a pause', () => {
     expect(await server.client.send('GET', 'k')).toBe('1');
   });
 
-  test('for a full sync ends if the replica is promoted with its old data', async () => {
+  async function breakSync(load: string): Promise<DiskServer> {
     const primary = await start('--rdb-key-save-delay', '100000', '--rdbcompression', 'no');
     await primary.client.send('CONFIG', 'SET', 'journal', 'no');
     await primary.client.send('DEBUG', 'POPULATE', 1000, 'key', 100_000);
-    const replica = await start('--repl-diskless-load', 'swapdb');
+    const replica = await start('--repl-diskless-load', load);
     await replica.client.pipeline([
       ['SET', 'ours', 1],
       ['REPLICAOF', '127.0.0.1', primary.process.port],
     ]);
-    await status(replica).toBe('paused');
+    await replica.process.logged(/Loading RDB produced by/);
     await primary.process.kill();
     await expect.poll(() => replica.client.send('REPLICAOF', 'NO', 'ONE')).toBe('OK');
+    return replica;
+  }
+
+  test('for a full sync warns, and spares the snapshot, if the replica is promoted without data', async () => {
+    const replica = await breakSync('flush-before-load');
+    await replica.process.logged(/may be the only copy of the data.*Send BGSAVE/);
+    await crash(replica);
+    expect(await replica.client.send('GET', 'ours')).toBe('1');
+  });
+
+  test('for a full sync ends if the replica is promoted with its old data', async () => {
+    const replica = await breakSync('swapdb');
     expect(
       await replica.client.pipeline([
         ['INCR', 'ours'],

@@ -1,6 +1,6 @@
 /** Loads a node's RDB file and its AOF separately into another server, and checks the resulting states. */
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { State } from '../state.js';
 import { cutAofAtFirstGap } from './gaps.js';
@@ -79,6 +79,22 @@ async function readAfterStart(
   await server.kill();
   rmSync(dir, { recursive: true });
   return state;
+}
+
+/** The last write that a start finds in the image's snapshot and journal. */
+export async function loadJournal(walk: Walk, image: Image, expected: Entry): Promise<Entry | undefined> {
+  const dir = walk.newPath('journal-alone');
+  mkdirSync(dir);
+  for (const name of readdirSync(image.directory).filter((each) => each.startsWith(FILES.RDB)))
+    cpSync(join(image.directory, name), join(dir, name));
+  const what = `the journal of ${image.name}`;
+  const server = await walk.launchLoader({ dir, appendonly: 'no' }, true);
+  if (!(await server.ready())) throw new Finding(`${what} does not load: ${server.lastWarnings}`);
+  const found = await walk.locate(what, await readWriterState(server), expected);
+  walk.trace(`${what}: at write ${found?.id}`);
+  await server.kill();
+  rmSync(dir, { recursive: true });
+  return found;
 }
 
 /** Caches its results, because the RDB file often stays the same from one image to the next. */

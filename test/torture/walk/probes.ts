@@ -1,7 +1,7 @@
 /** Actions that request or check a durability guarantee in the middle of a walk (walk.ts). */
 import { RespError } from '../../support/resp-client.js';
 import { type Action, needsReplica } from './action.js';
-import { checkImage, imageAfterPowerLoss } from './files.js';
+import { checkImage, imageAfterPowerLoss, loadJournal } from './files.js';
 import { type Entry, includes, POSITION_KEY } from './history.js';
 import type { Node } from './node.js';
 import { Finding } from './process.js';
@@ -33,21 +33,35 @@ export async function waitForAof(
   const { primary, writer } = walk;
   await writer.pause();
   const countsReplicas = await tracksWrites(primary);
+  const withAof = walk.nodes.filter((node) => node.hasAof && node.aofComplete);
+  const saving = walk.nodes.filter((node) => node.parameters.save !== '');
   const confirmed = await writer.confirm('WAITAOF', local, replicas, timeoutMs);
   walk.traceReply(primary, ['WAITAOF', local, replicas, timeoutMs], confirmed?.reply);
   if (confirmed === undefined) return false;
   const { entry } = confirmed;
   const [onPrimary, counted] = confirmed.reply as [number, number];
   const onReplicas = countsReplicas ? counted : 0;
-  if (onPrimary === 1) primary.guarantees.aofAfterCrash = primary.guarantees.aofAfterPowerLoss = entry;
-  const images = (onReplicas > 0 ? replicasOf(walk) : []).map((node) =>
-    node.kind === 'kvasir' ? imageAfterPowerLoss(walk, node) : undefined,
+  const imageOf = (node: Node) => ({ node, image: imageAfterPowerLoss(walk, node) });
+  /** A node with save points and without an AOF is counted for its journal, which turning them off deletes. */
+  const isInJournal = async ({ node, image }: ReturnType<typeof imageOf>) => {
+    if (withAof.includes(node) && node.hasAof) return false;
+    if (includes(await loadJournal(walk, image, entry), entry)) return true;
+    return saving.includes(node) && node.parameters.save === '';
+  };
+  const own = onPrimary === 1 && primary.kind === 'kvasir' ? imageOf(primary) : undefined;
+  const copies = (onReplicas > 0 ? replicasOf(walk) : []).map((node) =>
+    node.kind === 'kvasir' ? imageOf(node) : undefined,
   );
-  if (onPrimary === 1 && primary.kind === 'kvasir')
-    await checkImage(walk, imageAfterPowerLoss(walk, primary));
+  if (onPrimary === 1 && !(own && (await isInJournal(own)))) {
+    primary.guarantees.aofAfterCrash = primary.guarantees.aofAfterPowerLoss = entry;
+    if (own) own.image.promised.AOF = entry;
+  }
+  if (own) await checkImage(walk, own.image);
   let holders = 0;
-  for (const image of images) {
-    if (image === undefined || includes(await checkImage(walk, image), entry)) holders++;
+  for (const copy of copies) {
+    const isJournalled = copy === undefined || (await isInJournal(copy));
+    const inAof = copy && (await checkImage(walk, copy.image));
+    if (isJournalled || includes(inAof, entry)) holders++;
   }
   if (holders < onReplicas)
     throw new Finding(
