@@ -70,6 +70,7 @@ async function loadSnapshot(server: Parts, directory: DataDirectory): Promise<vo
   replication.restoring();
   // A file of no bytes, as a bind mount needs it, is no damage to a server that relies on its AOF.
   const isPlaceholder = directory.use.expectsAof && sizeOf(path) === 0;
+  journal.isReplaying = true;
   const replaying = replayJournal(path, {
     log,
     native,
@@ -85,6 +86,7 @@ async function loadSnapshot(server: Parts, directory: DataDirectory): Promise<vo
     },
   });
   const replay = replaying instanceof Promise ? await replaying : replaying;
+  journal.isReplaying = false;
   journal.adopt(replay, isPlaceholder || directory.hasUnretiredAof);
   const after = replay.kind === 'found' ? replicationAfter(replay.chain) : undefined;
   if (after === undefined && !isPlaceholder) await rdb.loader.restore();

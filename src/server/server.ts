@@ -398,7 +398,10 @@ export class Server implements ServerContext {
     journal: () => this.journal.onReport(),
     'acl-denied': (refusal) => this.acl.refused(refusal),
     'aof-failed': () => this.#fail('ERR_KVASIR_FATAL', 'The append-only file cannot be written.'),
-    panic: () => this.#fail('ERR_KVASIR_FATAL', 'A propagated command cannot be applied.'),
+    panic: () => {
+      if (!this.journal.isReplaying)
+        this.#fail('ERR_KVASIR_FATAL', 'A propagated command cannot be applied.');
+    },
     'script-busy': ({ ms }) => this.programs.execution.logBusy(ms),
     'script-out-of-memory': () => this.programs.execution.logOutOfMemory(),
     'script-shutdown': ({ client }) => {

@@ -91,6 +91,8 @@ const pauseWarning = (reason: string, savesItself: boolean): string =>
   (savesItself ? 'a save succeeds. The server retries by itself.' : 'the next save. Send BGSAVE to resume.');
 
 export class Journal {
+  /** The start is replaying it. A command that fails then rejects the journal, and never ends the server. */
+  isReplaying = false;
   readonly #deps: JournalDependencies;
   #state = NO_JOURNAL;
   /** Between the load and the end of the server. */
@@ -100,6 +102,8 @@ export class Journal {
   /** The snapshot whose journal the start could not replay, until that is in `unloaded/`. */
   #rejected: string | null = null;
   #lastHeaderTime = 0;
+  /** The commands of the primary that had failed here at the last tick. */
+  #failedCommands = 0;
   /** The database that the replication log of the loaded files has selected. */
   #loadedStreamDb = 0;
   /** Runs once, when the journal is first live. */
@@ -327,6 +331,10 @@ export class Journal {
     if (!this.#isServing || !this.isOn) return;
     this.#followSettings();
     this.#observeWriter();
+    // Such a command would fail again in a replay, so a snapshot must replace its segment.
+    const { failedCommands } = this.#deps.native.replication.state();
+    if (failedCommands > this.#failedCommands) this.pause('unlogged-change');
+    this.#failedCommands = failedCommands;
     const second = monotonicSeconds();
     if (second === this.#checked.second) return;
     if (this.isLive) {

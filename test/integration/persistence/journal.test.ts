@@ -349,6 +349,23 @@ describe('a pause', () => {
     expect(namesIn(replica).filter((name) => name.startsWith('other'))).toEqual(['other.rdb']);
   });
 
+  test("follows a primary's transaction that fails in part, which a replay would reject", async () => {
+    const primary = await start();
+    const replica = await start(
+      '--replicaof',
+      `127.0.0.1 ${primary.process.port}`,
+      '--replica-read-only',
+      'no',
+    );
+    await linked(replica.client);
+    await replica.client.send('SET', 'k', 'local');
+    await primary.client.pipeline([['MULTI'], ['SET', 'x', 1], ['LPUSH', 'k', 1], ['EXEC']]);
+    await replica.process.logged(/unlogged-change.*The journal has resumed/s);
+    await primary.process.kill();
+    await crash(replica);
+    expect(await replica.client.send('MGET', 'k', 'x')).toEqual(['local', '1']);
+  });
+
   test("does not keep BGSAVE from replacing the journal's own save", async () => {
     const server = await start();
     const held = server.disk.hold('sync', { path: 'temp-*', once: true });
@@ -378,6 +395,14 @@ describe('a start', () => {
     await crash(server);
     expect(await server.client.send('LRANGE', 'k', 0, -1)).toEqual(['first', 'next']);
     expect(server.process.log).not.toContain('damaged');
+  });
+
+  test('does not panic at a command of the journal', async () => {
+    const server = await start();
+    await server.client.pipeline([['SET', 'k', 'saved'], ['SAVE'], ['SELECT', 9], ['SET', 'k', 1]]);
+    await crash(server, '--databases', '4', '--propagation-error-behavior', 'panic');
+    expect(server.process.log).toContain('The journal cannot be replayed');
+    expect(await server.client.send('GET', 'k')).toBe('saved');
   });
 
   test('keeps the segments after one that is missing', async () => {
