@@ -94,7 +94,7 @@ test('a flush fails only the moves of slots in which it deletes keys', async () 
   await jobReaches(source, /^waiting-to-pause/);
   for (const client of others) expect(await client.send('FLUSHDB')).toBe('OK');
   await holdHandover(source, false);
-  await jobReaches(source, /^success/);
+  for (const node of [source, target]) await jobReaches(node, /^success/);
   expect(await keyspaceOf(target)).toEqual(['db7:keys=1']);
 
   await moving.pipeline([
