@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** .ci/section builds it from the history. */
-const PREVIOUS_RELEASE = '0.9.0';
+const PREVIOUS_RELEASE = '0.10.0';
 
 /** The server of the previous release. */
 export function releasedServer(): string {
