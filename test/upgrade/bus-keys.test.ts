@@ -1,4 +1,4 @@
-/** Nodes of 0.9.0 stored no keys, and under TLS a cluster's had no password on the bus. */
+/** The keys of the bus that the previous release has stored stay valid through a rolling upgrade. */
 import { afterAll, expect, test } from 'vitest';
 import { keyFor, keysIn } from '../support/bus-keys.js';
 import { Certificates } from '../support/certificates.js';
@@ -30,9 +30,7 @@ test.each<[string, Options]>([
   for (const [i, [primary, replica]] of (cluster.shards as [Node, Node][]).entries()) {
     await restart(replica);
     if (i === 0) {
-      expect(keysIn(replica.directory)).toEqual(
-        (mode.includes(TLS) ? ['secret', ''] : ['secret']).map(keyFor),
-      );
+      expect(keysIn(replica.directory)).toEqual([keyFor('secret')]);
       await restart(replica);
     }
     await expect

@@ -128,7 +128,8 @@ describe('a durable cluster stopped as a whole', () => {
     ['with an AOF', 'SIGTERM', [AOF, AOF]],
     ['with an AOF', 'SIGKILL', [AOF, AOF]],
     ['with an RDB file', 'SIGTERM', [RDB, RDB]],
-    ['with an RDB file, which then gets an AOF by default', 'SIGTERM', [SAVE, SAVE]],
+    ['with the AOF that it has by default', 'SIGKILL', [SAVE, SAVE]],
+    ['with the AOF that it has by default', 'SIGTERM', [SAVE, SAVE]],
   ])('%s, by %s', async (_, signal, members) => {
     const cluster = await durableCluster(3, ...members);
     await restartAll(cluster, signal);
