@@ -118,6 +118,7 @@ export function serverCore(deps: CoreDependencies, pauseWrites: (paused: boolean
     hasKeys: () => native.cluster.hasKeys(),
     hasDiverged: () => replication.following && replicaSide.diverged,
     awaitsCopy: () => aof.start.awaitsCopy,
+    stopAwaitingCopy: () => aof.start.stopAwaitingCopy(),
     canWriteFiles: () => !rdb.stopsWrites && (!config.bool('appendonly') || aof.stats.writeOk),
 
     aofSyncs: () => (aof.hasBase ? native.aof.state() : null),

@@ -87,6 +87,16 @@ export class AofStart {
     return this.deps.directory.damage.isSet;
   }
 
+  /** Deletes everything that a failed load has restored. */
+  clear(): void {
+    loadDependencies(this.deps, this.store, false).clear();
+  }
+
+  /** The node no longer belongs to the shard whose data it awaited. */
+  stopAwaitingCopy(): void {
+    this.deps.directory.damage.clear();
+  }
+
   /** The server is ending. */
   cancel(): void {
     this.#isCancelled = true;
@@ -152,7 +162,7 @@ export class AofStart {
     if (this.#isCancelled) return false;
     native.aof.setLoading(false, 0);
     if (end === null) {
-      loadDependencies(this.deps, this.store, false).clear();
+      this.clear();
       return false;
     }
     this.store.adoptManifest(manifest);

@@ -1,6 +1,6 @@
 /**
  * A file which says that this node of a durable shard has set a damaged AOF aside, and started empty. While it exists, the
- * node takes no part in an election, so its shard waits for another node's complete copy. A full sync removes it.
+ * node takes no part in an election, so its shard waits for another node's complete copy. A full sync or CLUSTER RESET removes it.
  */
 import { rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';

@@ -32,7 +32,7 @@ export async function loadFile(
   if (!server.ended && sections === undefined) await aof.start.open();
   if (server.ended) return;
   journal.start();
-  if (journal.isOn && !journal.isLive) await saveFirstSnapshot(server);
+  if (journal.needsSave) await saveFirstSnapshot(server);
   if (server.ended) return;
   server.node?.loaded();
   // Not earlier, because a node identifies its copy by the files as they were loaded.
@@ -64,7 +64,7 @@ async function loadAof(
 }
 
 async function loadSnapshot(server: Parts, directory: DataDirectory): Promise<void> {
-  const { cluster, journal, log, native, programs, rdb, replication, slots } = server;
+  const { aof, cluster, journal, log, native, rdb, replication, slots } = server;
   const path = rdb.path.toString('latin1');
   cluster?.configureReplica();
   replication.restoring();
@@ -76,11 +76,7 @@ async function loadSnapshot(server: Parts, directory: DataDirectory): Promise<vo
     native,
     slots,
     loader: rdb.loader,
-    clear: () => {
-      slots.loadBegins();
-      native.aof.clearKeyspace();
-      programs.functions.flush();
-    },
+    clear: () => aof.start.clear(),
     checkRunning: () => {
       if (server.ended) throw new Error('The server has ended.');
     },

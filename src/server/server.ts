@@ -550,6 +550,7 @@ export class Server implements ServerContext {
       log,
       native,
       isDurable: () => this.#isDurable,
+      aofHasBase: () => this.aof.hasBase,
       holdsLock: (snapshot) => this.rdb.lock.holds(snapshot),
       streamDb: () => this.replication.streamDb,
       dataAfterSync: () => {

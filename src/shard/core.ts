@@ -27,6 +27,7 @@ export interface ReplicationPlane {
   canWriteFiles(): boolean;
   /** The node has started empty in place of damaged files. Elections treat it as a node that is down. */
   awaitsCopy?(): boolean;
+  stopAwaitingCopy?(): void;
   /** The AOF's fsyncs in the background, and the duration of its last one on the serving thread. Null without an AOF. */
   aofSyncs(): { readonly pendingSyncs: number; readonly blockingSyncUs: number } | null;
 

@@ -277,8 +277,8 @@ Executed Dispatcher::execute_replicated(Client& c, Pending& p) {
   c.reply.first_error = nullptr;
   if (origin == Origin::kPrimary) {
     if (!error.empty()) {
-      parts_.primary_stream.failed(p);
       parts_.stats.report_unexpected_error(c, error);
+      parts_.primary_stream.failed(p, result.changed);
     }
     if (result.how != Executed::kPostponed) parts_.primary_stream.applied(c, p, db_before, result.changed);
   } else if (!error.empty()) {

@@ -48,7 +48,7 @@ export const snapshotPath = ({ dir, dbfilename }: Place): string => joinPath(dir
 
 /** Unlike placeOf(), it does not create the scratch directory of a server that keeps no files. */
 export const snapshotPathOf = (config: Config): string =>
-  joinPath(config.directory.scratch ?? config.directory.path, config.str('dbfilename'));
+  joinPath(config.directory.scratch ?? (config.directory.path || '.'), config.str('dbfilename'));
 export const aofDirectory = ({ dir, appenddirname }: Place): string => joinPath(dir, appenddirname);
 export const inAofDirectory = (place: Place, name: string): string => joinPath(aofDirectory(place), name);
 export const aofName = ({ appenddirname, appendfilename }: Place): string =>

@@ -4,7 +4,6 @@
  * rules.ts decides, replay.ts loads it, and native/core/persist/journal/journal_writer.h writes its segments.
  */
 import { dirname } from 'node:path';
-import { toUtf8 } from '../../base/bytes.js';
 import { counted } from '../../base/counted.js';
 import type { InfoField } from '../../base/info-field.js';
 import type { Log } from '../../base/log.js';
@@ -15,15 +14,15 @@ import { snapshotPathOf } from '../choice/facts.js';
 import { readRdbHeader } from '../choice/rdb-header.js';
 import { monotonicSeconds } from '../effects.js';
 import { sizeOf } from '../file-contents.js';
-import { keepUnloaded, UNLOADED } from '../unloaded-files.js';
 import { positionOfSnapshot } from './chain.js';
 import { accessLike, deleteFiles, measureSpace, syncFiles, WatchedFile } from './journal-files.js';
+import { logModeChange, pauseWarning } from './pause-log.js';
+import { RejectedJournal } from './rejected.js';
 import { type Replay, replicationAfter } from './replay.js';
 import {
   type JournalEffect,
   type JournalEvent,
   journalStep,
-  type Mode,
   NO_JOURNAL,
   type PauseCause,
   type Position,
@@ -41,6 +40,8 @@ export interface JournalDependencies {
   readonly native: NativeServer;
   /** The server is in a group or in durable mode. */
   readonly isDurable: () => boolean;
+  /** The AOF is on, and its files can restore the data. */
+  readonly aofHasBase: () => boolean;
   /** Whether this server has the lock of that snapshot. No other may change its segments. */
   readonly holdsLock: (snapshot: string) => boolean;
   /** The database that the replication log has selected. */
@@ -70,40 +71,17 @@ const CAUSE_OF_FAILURE: Record<JournalFailure, PauseCause> = {
   deleted: 'segment-deleted',
 };
 
-/** Null: the cause is routine, and the log has a line of its own for it. */
-const WARNINGS: Record<PauseCause, string | null> = {
-  start: null,
-  'turned-on': null,
-  'unlogged-change': null,
-  'full-sync': null,
-  'failed-reload': 'a load has failed, and the snapshot may be the only copy of the data',
-  'write-failed': 'a write to it has failed',
-  'sync-failed': 'an fsync has failed',
-  'slow-write': 'a write to it took more than a second',
-  'segment-deleted': 'one of its files has been deleted',
-  'disk-space': 'the next snapshot needs the free disk space',
-  'names-changed': 'dir or dbfilename has changed',
-  'snapshot-lost': 'the snapshot has been deleted or replaced',
-};
-
-const pauseWarning = (reason: string, savesItself: boolean): string =>
-  `WARNING: The journal is paused, because ${reason}. A crash loses the writes from now on, until ` +
-  (savesItself ? 'a save succeeds. The server retries by itself.' : 'the next save. Send BGSAVE to resume.');
-
 export class Journal {
   /** The start is replaying it. A command that fails then rejects the journal, and never ends the server. */
   isReplaying = false;
   readonly #deps: JournalDependencies;
+  readonly #rejected: RejectedJournal;
   #state = NO_JOURNAL;
   /** Between the load and the end of the server. */
   #isServing = false;
   /** The snapshot that this server has last loaded or installed. */
   #watched: WatchedFile | null = null;
-  /** The snapshot whose journal the start could not replay, until that is in `unloaded/`. */
-  #rejected: string | null = null;
   #lastHeaderTime = 0;
-  /** The commands of the primary that had failed here at the last tick. */
-  #failedCommands = 0;
   /** The database that the replication log of the loaded files has selected. */
   #loadedStreamDb = 0;
   /** Runs once, when the journal is first live. */
@@ -113,6 +91,7 @@ export class Journal {
 
   constructor(deps: JournalDependencies) {
     this.#deps = deps;
+    this.#rejected = new RejectedJournal(deps.log, deps.holdsLock);
     let snapshot = this.#snapshot;
     deps.config.onChange(() => {
       if (this.#snapshot !== snapshot) this.pause('names-changed');
@@ -128,6 +107,12 @@ export class Journal {
 
   get isLive(): boolean {
     return this.#state.mode.kind === 'live';
+  }
+
+  /** It is paused, and a save would replace no file that the operator may want. */
+  get needsSave(): boolean {
+    const { mode } = this.#state;
+    return mode.kind === 'paused' && mode.savesItself;
   }
 
   get #snapshot(): string {
@@ -163,28 +148,17 @@ export class Journal {
    * journal collects the deletions of expired keys. `needsSave`: the next start might not load this snapshot.
    */
   adopt(replay: Replay, needsSave: boolean): void {
-    const { holdsLock, log, native } = this.#deps;
+    const { log, native } = this.#deps;
     const snapshot = this.#snapshot;
-    if (replay.kind === 'rejected') this.#rejected = snapshot;
+    if (replay.kind === 'rejected') this.#rejected.keepWhole(snapshot);
     if (replay.kind === 'no-snapshot' && segmentPaths(snapshot).length > 0)
       log.warning('The journal is not loaded, because its snapshot is missing. The next save deletes it.');
     const chain = replay.kind === 'found' ? replay.chain : null;
     const links = chain?.links.map(({ id, findings }) => ({ id, snapshot, length: findings.end, saves: -1 }));
     this.#step({ type: 'replayed', chain: links ?? [] });
     this.#lastHeaderTime = chain?.time ?? 0;
-    const damaged = chain?.damaged.map((id) => toUtf8(segmentName(snapshot, id))) ?? [];
-    if (damaged.length > 0) {
-      log.warning(
-        `WARNING: The journal is damaged or missing in ${damaged.join(' and ')}, so the writes after that place are lost. ` +
-          `Its files will be kept in ${UNLOADED}/.`,
-      );
-      // The valid writes are loaded, so a copy of the snapshot must not take the room of the next one.
-      const space = measureSpace(snapshot, 0);
-      const files = { linked: segmentPaths(snapshot), ...(space.free > 3 * space.snapshot && { snapshot }) };
-      if (holdsLock(snapshot)) keepUnloaded(dirname(snapshot), files, log);
-      else this.#rejected = snapshot;
-    }
-    this.#setAsideRejected();
+    const damaged = chain?.damaged ?? [];
+    if (damaged.length > 0) this.#rejected.keepDamaged(snapshot, damaged);
     if (!this.#isWanted) return;
     this.#turnOn('start');
     if (chain === null || needsSave || damaged.length > 0) return;
@@ -212,17 +186,8 @@ export class Journal {
   /** Called after the start's save, if it needed one. `onLive` runs now, or once a later save has ended the pause. */
   finishStart(onLive: () => void): void {
     if (this.isLive) onLive();
-    else if (this.isOn) {
-      this.#onLive = onLive;
-      this.#deps.log.warning(pauseWarning('the first save has failed', true));
-    }
-  }
-
-  #setAsideRejected(): void {
-    const snapshot = this.#rejected;
-    if (snapshot === null || !this.#deps.holdsLock(snapshot)) return;
-    this.#rejected = null;
-    keepUnloaded(dirname(snapshot), { snapshot, moved: segmentPaths(snapshot) }, this.#deps.log);
+    else if (this.isOn) this.#onLive = onLive;
+    if (this.needsSave) this.#deps.log.warning(pauseWarning('the first save has failed', true));
   }
 
   // ------------------------------------------------------------------ on and off
@@ -234,8 +199,10 @@ export class Journal {
   }
 
   get #isWanted(): boolean {
-    const { config, isDurable } = this.#deps;
-    return this.#isAllowed && !config.bool('appendonly') && config.directory.scratch === null && !isDurable();
+    const { aofHasBase, config, isDurable } = this.#deps;
+    if (!this.#isAllowed || config.directory.scratch !== null || isDurable()) return false;
+    // An AOF that is turned on at run time restores nothing until its first rewrite has ended.
+    return !config.bool('appendonly') || (this.isLive && !aofHasBase());
   }
 
   #turnOn(cause: 'start' | 'turned-on'): void {
@@ -284,14 +251,15 @@ export class Journal {
 
   /** A received snapshot or the base of an AOF has durably become the newest data beside this snapshot. */
   superseded(snapshot: string): void {
-    this.#setAsideRejected();
+    if (this.#isServing) this.#followSettings();
+    this.#rejected.setAside();
     this.#watched = new WatchedFile(snapshot);
     this.#step({ type: 'superseded', snapshot });
   }
 
   /** Called before any file replaces the snapshot, with its lock held. */
   beforeReplace(): void {
-    this.#setAsideRejected();
+    this.#rejected.setAside();
   }
 
   // ------------------------------------------------------------------ saves
@@ -331,10 +299,6 @@ export class Journal {
     if (!this.#isServing || !this.isOn) return;
     this.#followSettings();
     this.#observeWriter();
-    // Such a command would fail again in a replay, so a snapshot must replace its segment.
-    const { failedCommands } = this.#deps.native.replication.state();
-    if (failedCommands > this.#failedCommands) this.pause('unlogged-change');
-    this.#failedCommands = failedCommands;
     const second = monotonicSeconds();
     if (second === this.#checked.second) return;
     if (this.isLive) {
@@ -413,24 +377,10 @@ export class Journal {
     const before = this.#state.mode;
     const { state, effects } = journalStep(this.#state, event);
     this.#state = state;
-    if (state.mode !== before) this.#logChange(before, state.mode, detail);
+    if (state.mode !== before) logModeChange(this.#deps.log, before, state.mode, detail);
     for (const effect of effects) this.#apply(effect);
     if (this.isLive && before.kind !== 'live') this.#deps.native.journal.markLive();
     return effects;
-  }
-
-  #logChange(before: Mode, mode: Mode, detail: string): void {
-    const { log } = this.#deps;
-    const causeBefore = before.kind === 'paused' ? before.cause : null;
-    if (mode.kind === 'live' && causeBefore !== null && causeBefore !== 'start')
-      log.notice('The journal has resumed, so a crash loses no writes.');
-    if (mode.kind !== 'paused' || mode.cause === causeBefore || mode.cause === 'start') return;
-    const warning = WARNINGS[mode.cause];
-    if (warning === null) {
-      log.notice(`The journal is paused until the next snapshot (${mode.cause}).`);
-      return;
-    }
-    log.warning(pauseWarning(`${warning}${detail && ` (${detail})`}`, mode.savesItself));
   }
 
   #apply(effect: JournalEffect): void {

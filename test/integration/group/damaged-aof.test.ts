@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { type GroupNode, settled, startGroup } from '../../support/group.js';
 import { KvasirProcess } from '../../support/kvasir-process.js';
-import { KVASIR, ToolProcess } from '../../support/tool-process.js';
+import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
 
 const SAVES = ['--save', '3600 1'];
 const VALUE = 'account-1000'.padEnd(1000, '.');
@@ -101,4 +101,16 @@ test('without a shard to copy from, damage stops the start, and check-aof cuts t
   node.process = await start();
   const client = await node.process.connect();
   expect(await client.send('MGET', 'iban', 'later', 'last')).toEqual([VALUE, '1', null]);
+});
+
+test('CLUSTER RESET ends the wait for a copy, so the node can found another cluster', async () => {
+  const directory = temporaryDirectory();
+  const mark = join(directory, 'dump.rdb.damaged');
+  writeFileSync(mark, '');
+  const options = ['--cluster-enabled', 'yes', '--durable-replication', 'yes', ...SAVES];
+  const client = await (await KvasirProcess.start(directory, options)).connect();
+  await expect.poll(() => client.send('CLUSTER', 'RESET')).toBe('OK');
+  expect(existsSync(mark)).toBe(false);
+  await client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 16383);
+  await expect.poll(() => client.send('SET', 'k', 1)).toBe('OK');
 });

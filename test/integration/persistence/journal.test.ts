@@ -359,8 +359,15 @@ describe('a pause', () => {
     );
     await linked(replica.client);
     await replica.client.send('SET', 'k', 'local');
+    const held = replica.disk.hold('sync', { path: 'temp-*' });
     await primary.client.pipeline([['MULTI'], ['SET', 'x', 1], ['LPUSH', 'k', 1], ['EXEC']]);
-    await replica.process.logged(/unlogged-change.*The journal has resumed/s);
+    await replica.process.logged(/unlogged-change/);
+    const copy = temporaryDirectory();
+    cpSync(replica.disk.directory, copy, { recursive: true });
+    const early = await start('--dir', copy);
+    expect(await early.client.send('MGET', 'k', 'x')).toEqual(['local', null]);
+    held.end();
+    await replica.process.logged(/The journal has resumed.*unlogged-change.*The journal has resumed/s);
     await primary.process.kill();
     await crash(replica);
     expect(await replica.client.send('MGET', 'k', 'x')).toEqual(['local', '1']);
@@ -587,11 +594,11 @@ describe('the AOF', () => {
         ['CONFIG', 'SET', name, value],
       ]),
     ).toEqual([1, 'OK']);
-    expect([await server.info('aof_enabled'), await server.info('journal_status')]).toEqual(['1', 'off']);
+    expect(await server.info('aof_enabled')).toBe('1');
     expect(segmentsOf(server)).toHaveLength(1);
     held.end();
     await server.rewritten();
-    expect(segmentsOf(server)).toEqual([]);
+    expect([await server.info('journal_status'), segmentsOf(server)]).toEqual(['off', []]);
     await server.client.send('INCR', 'k');
     await server.client.send('WAITAOF', 1, 0, 0);
     await crash(server);
@@ -602,6 +609,34 @@ describe('the AOF', () => {
     await crash(server);
     expect(await server.client.send('GET', 'k')).toBe('3');
   });
+
+  test.each([
+    ['appendonly', 'yes', 'hold'],
+    ['appendonly', 'yes', 'fail'],
+    ['appendfsync', 'always', 'hold'],
+    ['backup-to', 'backups', 'hold'],
+  ] as const)(
+    'of CONFIG SET %s %s leaves the journal on until it has a base (%s)',
+    async (name, value, fault) => {
+      const server = await start();
+      for (const [round, options] of [[], [`--${name}`, value]].entries()) {
+        server.disk[fault]('sync', { path: 'temp-rewriteaof-*' });
+        await server.client.pipeline([
+          ['INCR', 'k'],
+          ['CONFIG', 'SET', name, value],
+          ['INCR', 'k'],
+        ]);
+        if (fault === 'fail') await expect.poll(() => server.info('aof_last_bgrewrite_status')).toBe('err');
+        await server.client.send('INCR', 'k');
+        expect([await server.info('aof_enabled'), await server.info('journal_status')]).toEqual([
+          '1',
+          'live',
+        ]);
+        await crash(server, ...options);
+        expect(await server.client.send('GET', 'k')).toBe(String(3 * (round + 1)));
+      }
+    },
+  );
 
   test('of BGREWRITEAOF hides no later write, and is loaded only by a server that keeps one', async () => {
     const server = await start();

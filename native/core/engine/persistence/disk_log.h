@@ -1,4 +1,4 @@
-// The file that takes the server's writes: the AOF or the journal. A server never writes both.
+// The files that take the server's writes: the AOF or the journal, or both until a new AOF has its base.
 #pragma once
 
 #include <cstdint>
@@ -19,29 +19,24 @@ class DiskLog {
   DiskLog(AofWriter* aof, JournalWriter* journal) : aof_(*aof), journal_(*journal) {}
 
   [[nodiscard]] bool active() const { return journal_.active() || aof_.active(); }
+  // How many of the replication log's readers are these files.
+  [[nodiscard]] size_t readers() const { return (aof_.active() ? 1U : 0U) + (journal_.active() ? 1U : 0U); }
 
   // These three do nothing unless a file is active.
   void append(uint64_t begin, int db) {
-    if (aof_.active()) {
-      aof_.append(begin, db);
-    } else if (journal_.active()) {
-      journal_.append(begin, db);
-    }
+    if (aof_.active()) aof_.append(begin, db);
+    if (journal_.active()) journal_.append(begin, db);
   }
   void append_replicated(uint64_t begin, int db_before, int db_after) {
-    if (aof_.active()) {
-      aof_.append_replicated(begin, db_before, db_after);
-    } else if (journal_.active()) {
-      journal_.append_replicated(begin, db_before, db_after);
-    }
+    if (aof_.active()) aof_.append_replicated(begin, db_before, db_after);
+    if (journal_.active()) journal_.append_replicated(begin, db_before, db_after);
   }
   void insert(int db, std::span<const Slice> argv) {
-    if (aof_.active()) {
-      aof_.insert(db, argv);
-    } else if (journal_.active()) {
-      journal_.insert(db, argv);
-    }
+    if (aof_.active()) aof_.insert(db, argv);
+    if (journal_.active()) journal_.insert(db, argv);
   }
+  // The next write would fail in a replay. An AOF's load goes on after that, but a journal's does not.
+  void pause_journal() { journal_.stop(); }
 
   [[nodiscard]] uint64_t inserts() const { return aof_.end().inserts + journal_.end().inserts; }
   [[nodiscard]] std::optional<Position> durable() const {

@@ -88,7 +88,8 @@ bool PrimaryStream::admit(Client& primary, const Pending& p) {
   return false;
 }
 
-void PrimaryStream::failed(const Pending& p) {
+void PrimaryStream::failed(const Pending& p, bool changed) {
+  if (changed && !logs_effects_) parts_.disk.pause_journal();
   // The data has diverged only if the command could have changed it, which CLUSTER SETSLOT, for example,
   // cannot.
   if (p.command == nullptr || (p.command->flags & kCmdWrite) != 0 || p.command->has(Trait::kSkipsQueue) ||

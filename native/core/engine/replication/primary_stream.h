@@ -32,8 +32,8 @@ class PrimaryStream {
   // Whether the AOF gets the effects of the admitted command or transaction, as it does for a client's,
   // because the primary's own words would not replay with the same result.
   [[nodiscard]] bool logs_effects() const { return logs_effects_; }
-  // A command of the primary has returned an error.
-  void failed(const Pending& p);
+  // A command of the primary has returned an error. changed: a part of it has succeeded.
+  void failed(const Pending& p, bool changed);
   // A command of the primary has been executed, queued or refused. A transaction is passed on when it is
   // complete. db_before: the database that the primary had selected when the command arrived.
   void applied(const Client& primary, const Pending& p, int db_before, bool changed);

@@ -60,7 +60,7 @@ void Propagator::propagate_effects(const Call& call, bool changed) {
   const Propagation& p = call.effects;
   Execution& execution = call.execution;
   const ReplicationLog& stream = parts_.stream;
-  const bool unread = p.replicas_only() && stream.readers() == (parts_.disk.active() ? 1U : 0U);
+  const bool unread = p.replicas_only() && stream.readers() == parts_.disk.readers();
   const bool itself = (changed || (p.forced() && !unread)) && !p.suppressed() && !p.rewritten();
   const size_t count = p.items_before().size() + p.items().size() + (itself || p.rewritten() ? 1 : 0);
   if (count == 0) return;

@@ -134,6 +134,8 @@ export class Operations {
     const { myself, raft, state } = this.parts.store;
     if (this.#reset === null) return;
     const isOut = myself === undefined ? !state.voters.includes(raft.key) : state.nodes.size === 1;
-    if (isOut || this.world.now() >= this.#reset.until) this.end({ kind: 'reset', hard: this.#reset.hard });
+    if (!isOut && this.world.now() < this.#reset.until) return;
+    this.world.data.stopAwaitingCopy?.();
+    this.end({ kind: 'reset', hard: this.#reset.hard });
   }
 }
