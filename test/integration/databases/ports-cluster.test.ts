@@ -150,6 +150,15 @@ test("a crash of the owner leads to its replica, and another shard's loss change
   expect(await (await through(relay, 1)).send('INCR', 'n')).toBe(3);
 });
 
+test('a client that has waited in vain is closed without an error reply, which would stop a worker', async () => {
+  const { nodes, through } = await start(2, 0, '--cluster-node-timeout', '500');
+  const client = await through(nodes[0], 1);
+  client.write('HELLO 3\r\n');
+  await client.closed();
+  expect(client.pendingReplies).toBe(0);
+  await nodes[0].server.logged(/Closing the waiting clients of database 1, because it has no owner/);
+});
+
 test('a node that stops passes on the last replies of its relays', async () => {
   const { nodes, through, create } = await start(2, 0);
   await create();

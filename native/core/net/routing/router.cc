@@ -55,6 +55,18 @@ void refuse_for_no_target(UnreadClient client) {
   refuse_client(std::move(client), error);
 }
 
+// A client of a database's port gets no reply, as from a standalone server that is down. Libraries connect
+// again after that, but take an error reply to their handshake as fatal.
+void close_waiting_client(Core& core, int64_t* next_warning_s, UnreadClient client) {
+  if (!client.port.is_database_port()) return refuse_for_no_target(std::move(client));
+  client.socket.discard_input();
+  if (mono_us() < client.deadline_us || core.mono_s < *next_warning_s) return;
+  *next_warning_s = core.mono_s + kWarningIntervalS;
+  core.log(LogLevel::kWarning,
+           "Closing the waiting clients of database %d, because it has no owner that this node can reach.",
+           client.port.database);
+}
+
 // The address from which a client's connection to `address` comes; "" leaves it to the kernel. The primary
 // trusts loopback connections: in protected mode, and for DEBUG and protected parameters. So a client from
 // another host keeps the address at which it reached this node, if the primary may be on loopback and
@@ -79,7 +91,9 @@ Router::Router(Core* core, Poller* poller, ConnectionTable* connections, Dismiss
       connections_(*connections),
       dismissals_(*dismissals),
       relays_(poller, [this](Relay& relay) { end_relay(relay); }),
-      waiting_(poller, refuse_for_no_target) {}
+      waiting_(poller, [this](UnreadClient client) {
+        close_waiting_client(core_, &next_warning_s_, std::move(client));
+      }) {}
 
 void Router::set_routes(Routes routes) {
   dismiss_connections(routes);

@@ -67,7 +67,7 @@ class Router {
   WaitingSockets waiting_;
   uint64_t retry_us_ = 0;  // when the waiting sockets next try their targets
   uint64_t due_us_ = 0;
-  int64_t next_warning_s_ = 0;  // of exhausted source ports
+  int64_t next_warning_s_ = 0;  // of exhausted source ports, or of a database without an owner
 };
 
 }  // namespace kvasir
