@@ -15,6 +15,8 @@ const REQUEST_INTERVAL = 25;
 
 export interface Result {
   readonly acknowledged: number;
+  /** The migrations whose source saw them succeed. */
+  readonly moves: number;
   readonly faults: Readonly<Record<string, number>>;
 }
 
@@ -22,6 +24,7 @@ export class Scenario {
   readonly simulation: Simulation;
   readonly #faults: Record<string, number> = {};
   protected readonly backups = new Map<Host, Directory>();
+  readonly #exports = new Set<{ readonly state: string }>();
   #isWriting = true;
 
   /** `mayBeWhole`: with some seeds, each list is a whole database. */
@@ -48,6 +51,7 @@ export class Scenario {
         if (random.chance(0.5) && simulation.hosts.length > 1) this.backups.set(host, copyOf(host.directory));
       for (let left = 4 + random.below(8); left > 0; left--) {
         this.#changeUsers();
+        this.#moveDatabase();
         this.#inject();
         simulation.run(random.pick([5, 30, 200, 700, 2500]) * random.between(0.5, 1.5));
       }
@@ -57,7 +61,8 @@ export class Scenario {
     this.#isWriting = false;
     simulation.verify();
     this.#loseForGood();
-    return { acknowledged: simulation.ledger.acknowledged, faults: this.#faults };
+    const moves = [...this.#exports].filter(({ state }) => state === 'success').length;
+    return { acknowledged: simulation.ledger.acknowledged, moves, faults: this.#faults };
   }
 
   protected form(): void {
@@ -65,7 +70,8 @@ export class Scenario {
     const { random, settings } = simulation;
     const replicas = Math.max(settings.minReplicas, random.pick([0, 1, 1, 1, 2, 2]));
     simulation.network.maxDelay = random.pick([1, 5, 30]);
-    simulation.form(random.pick([1, 2, 3, 3, 4]), replicas, () => this.persistence(replicas));
+    const shards = random.pick(settings.databases === undefined ? [1, 2, 3, 3, 4] : [2, 3, 4]);
+    simulation.form(shards, replicas, () => this.persistence(replicas));
     if (!settings.durable) this.#switchMode(true);
   }
 
@@ -87,6 +93,14 @@ export class Scenario {
     if (!settings.sharesUsers) return;
     for (const host of hosts) if (host.process?.users.isShared && random.chance(0.5)) users.change(host);
     this.simulation.run(random.below(20));
+  }
+
+  /** Half of the faults hit a whole database's move, or come just after it. */
+  #moveDatabase(): void {
+    const { random, settings } = this.simulation;
+    if (settings.databases === undefined || random.chance(0.5)) return;
+    this.#migrate();
+    this.simulation.run(random.below(500));
   }
 
   protected note(fault: string, ...hosts: Host[]): void {
@@ -300,7 +314,11 @@ export class Scenario {
       'NODE',
       (to ?? random.pick(targets)).id,
     ];
-    source.deliver(() => source.migrations.migrate(argv, 'simulation'));
+    source.deliver(() => {
+      const earlier = new Set(source.migrations.jobs);
+      source.migrations.migrate(argv, 'simulation');
+      for (const job of source.migrations.jobs) if (!earlier.has(job)) this.#exports.add(job);
+    });
     return source;
   }
 

@@ -108,8 +108,10 @@ test('a node with whole databases does not join gossip', () => {
   ]);
 });
 
-test.each([6, 12])('random faults with seed %i lose nothing in whole databases', (seed) => {
+test.each([6, 12])('random faults with seed %i lose nothing in whole databases that move', (seed) => {
   const scenario = new Scenario(seed);
   expect(scenario.simulation.settings.databases).toBeDefined();
-  expect(scenario.run().acknowledged).toBeGreaterThan(0);
+  const { acknowledged, moves } = scenario.run();
+  expect(acknowledged).toBeGreaterThan(0);
+  expect(moves).toBeGreaterThan(0);
 });

@@ -15,6 +15,9 @@ export const isDurable = (mode: Mode): boolean => mode === 'durable' || mode ===
 
 export const GROUP_NAME = 'main';
 
+/** Every node has this port for a whole database. */
+export const portOfDatabase = (db: number): number => 6400 + db;
+
 export interface RoundSettings {
   readonly seed: number;
   readonly index: number;
@@ -53,7 +56,7 @@ export function drawPlan(random: Random, mode: Mode): Plan {
   const replicas = random.pick([1, 1, 2]);
   const nodeTimeoutMs = random.pick([1000, 1500, 2000]);
   const persistence = random.pick(['none', 'rdb', 'everysec', 'always', 'always'] as const);
-  const firstWhole = mode === 'durable' && random.chance(0.5) ? 1 : NO_WHOLE_DATABASE;
+  const firstWhole = isDurable(mode) && random.chance(0.5) ? 1 : NO_WHOLE_DATABASE;
   const databases = firstWhole === NO_WHOLE_DATABASE ? random.pick([1, 3]) : 6;
   const disklessLoad = random.pick(['disabled', 'swapdb']);
   const parameters: Parameters = {
@@ -80,7 +83,10 @@ export function drawPlan(random: Random, mode: Mode): Plan {
     'shutdown-timeout': 1,
     ...PERSISTENCE[persistence],
     ...(mode === 'durable' && { 'durable-replication': 'yes' }),
-    ...(firstWhole !== NO_WHOLE_DATABASE && { 'first-whole-database': firstWhole }),
+    ...(firstWhole !== NO_WHOLE_DATABASE && {
+      'first-whole-database': firstWhole,
+      'database-ports': `${firstWhole}-${databases - 1} ${portOfDatabase(firstWhole)}`,
+    }),
   };
   const plan = { replicas, witnesses: 0, nodeTimeoutMs, persistence, databases, firstWhole, parameters };
   return mode === 'group' ? asGroup(random, plan) : plan;

@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { NO_WHOLE_DATABASE } from '../../../src/base/whole-databases.js';
+import { isWholeDatabase, NO_WHOLE_DATABASE } from '../../../src/base/whole-databases.js';
 import { keySlot } from '../../../src/client/key-slot.js';
 import { Random } from '../../interop/differential/random.js';
 import { Finding } from '../walk/process.js';
@@ -41,6 +41,8 @@ export class ClusterRound {
   #searches: Searches | undefined;
   #checkpoint!: Checkpoint<Readings>;
   #episodes = 0;
+  /** How often a checkpoint has found a whole database on another shard than the one before. */
+  #databaseMoves = 0;
 
   constructor(private readonly settings: RoundSettings) {
     this.#random = new Random(settings.seed, settings.index);
@@ -62,7 +64,9 @@ export class ClusterRound {
     const statistics = [
       `${cluster.hosts.length} nodes`,
       `persistence ${cluster.plan.persistence}`,
-      ...(cluster.plan.firstWhole === NO_WHOLE_DATABASE ? [] : ['whole databases']),
+      ...(cluster.plan.firstWhole === NO_WHOLE_DATABASE
+        ? []
+        : [`whole databases with ${this.#databaseMoves} moves`]),
       `${this.#episodes} episodes`,
       `${cluster.hosts.flatMap(({ processes }) => processes.slice(1)).length} restarts`,
       `${cluster.eventsSince(0).filter(isPromotion).length} failovers`,
@@ -129,7 +133,8 @@ export class ClusterRound {
       ?.run(new Random(this.settings.seed, this.#episodes), stop.signal)
       .catch(cluster.fail);
     void this.#queue.produce(stop.signal);
-    const slots = [...this.#workloads, this.#queue].map(({ slot }) => slot);
+    // Workloads may share a whole database, and a migration refuses a slot that is named twice.
+    const slots = [...new Set([...this.#workloads, this.#queue].map(({ slot }) => slot))];
     const faults = new Faults(cluster, random, slots, view);
     await sleep(random.int(200, 600));
     await faults.run();
@@ -161,6 +166,12 @@ export class ClusterRound {
   #check(next: Checkpoint<Readings>, migrations: Faults['migrations']): void {
     const { time, view } = this.#checkpoint;
     this.#checkpoint = next;
+    const moved = this.#workloads.filter(
+      ({ database, slot }) =>
+        isWholeDatabase(this.#cluster.plan.firstWhole, database) &&
+        view.ownerOf(slot)?.shard !== next.view.ownerOf(slot)!.shard,
+    );
+    this.#databaseMoves += new Set(moved.map(({ database }) => database)).size;
     const events = this.settings.mode === 'default' ? this.#cluster.eventsSince(time) : [];
     const excuses = new Excuses(
       events,

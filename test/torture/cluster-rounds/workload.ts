@@ -3,7 +3,7 @@
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { asRedirection } from '../../../src/base/whole-databases.js';
+import { asRedirection, isWholeDatabase } from '../../../src/base/whole-databases.js';
 import type { Random } from '../../interop/differential/random.js';
 import { clientAddress, FAILOVER_PORT, PORT } from '../../support/namespaces.js';
 import { type RespArgument, RespClient, RespError, type RespValue } from '../../support/resp-client.js';
@@ -11,13 +11,15 @@ import { Finding, isDisconnection } from '../walk/process.js';
 import type { Cluster, Node } from './cluster.js';
 import type { Witness } from './excuses.js';
 import { ACCOUNTS, type Counts, History, type SlotData, type Write } from './history.js';
-import { confirmation, GROUP_NAME, isConfirmed } from './plan.js';
+import { confirmation, GROUP_NAME, isConfirmed, portOfDatabase } from './plan.js';
 
 type Command = readonly RespArgument[];
 
 /** Errors that mean that the command has not run. Any other error is a `Finding`. */
 const REFUSAL =
   /^(MOVED|REDIRECT|CLUSTERDOWN|TRYAGAIN|LOADING|BUSY|NOREPLICAS|MASTERDOWN|UNBLOCKED|EXECABORT)\b/;
+/** The port of a database closes the connection instead. */
+const WRONG_NODE = /^(MOVED|REDIRECT|READONLY|UNBLOCKED)\b/;
 const TRANSFER_SCRIPT =
   "redis.call('DECRBY', KEYS[1], ARGV[1]) redis.call('INCRBY', KEYS[2], ARGV[1]) " +
   "return redis.call('RPUSH', KEYS[3], ARGV[2])";
@@ -37,7 +39,7 @@ const ROUTES = ['redirect', 'sentinel', 'failover-port'] as const;
 /** A client that uses one node until that node redirects it or fails. It never retries a command. */
 class Client {
   #connection: RespClient | undefined;
-  readonly #route: (typeof ROUTES)[number] | undefined;
+  readonly #route: (typeof ROUTES)[number] | 'database-port' | undefined;
 
   /**
    * A client with a `home` node is subject to that node's partitions, and gives up on a slow reply. A client
@@ -50,7 +52,9 @@ class Client {
     public node: Node,
     readonly home: Node | undefined,
   ) {
-    this.#route = cluster.isGroup ? random.pick(ROUTES) : undefined;
+    if (isWholeDatabase(cluster.plan.firstWhole, database) && random.chance(0.5))
+      this.#route = 'database-port';
+    else this.#route = cluster.isGroup ? random.pick(ROUTES) : undefined;
   }
 
   /** Sends the commands, followed by WAIT if `confirm` is set. Returns the result of the last command. */
@@ -75,13 +79,16 @@ class Client {
     const reply = replies.at(-1)!;
     const errors = replies.flat().filter((item) => item instanceof RespError);
     if (errors.length === 0) return { outcome: 'acknowledged', reply, witness };
-    const servers = this.#route === 'failover-port' ? this.cluster.hosts : [node];
+    const servers = this.#port === PORT ? [node] : this.cluster.hosts;
+    const isMisdirected =
+      this.#route === 'database-port' &&
+      errors.some(({ message }) => WRONG_NODE.test(asRedirection(message)));
     const isRefusal = ({ message }: RespError) =>
       REFUSAL.test(asRedirection(message)) ||
       // Under gossip, a replica redirects writes from the moment of its demotion.
       (this.cluster.settings.mode !== 'default' && message.startsWith('READONLY')) ||
       (servers.some(({ hasHadFullDisk }) => hasHadFullDisk) && message.startsWith('MISCONF'));
-    if (!(reply instanceof RespError) || !errors.every(isRefusal))
+    if (!(reply instanceof RespError) || !errors.every(isRefusal) || isMisdirected)
       throw new Finding(`${node.name}: ${JSON.stringify(commands)} got ${JSON.stringify(replies)}`);
     const reason = asRedirection(errors[0]!.message);
     const owner = this.cluster.nodesAndGuests.find(({ address }) => reason.endsWith(` ${address}:${PORT}`));
@@ -95,6 +102,11 @@ class Client {
     this.#connection = undefined;
   }
 
+  get #port(): number {
+    if (this.#route === 'database-port') return portOfDatabase(this.database);
+    return this.#route === 'failover-port' ? FAILOVER_PORT : PORT;
+  }
+
   #moveTo(node: Node | undefined): void {
     this.close();
     this.node = node ?? this.random.pick(this.cluster.nodesAndGuests);
@@ -104,7 +116,7 @@ class Client {
     if (this.#connection !== undefined) return this.#connection;
     try {
       if (this.#route === 'sentinel') await this.#askForPrimary();
-      const connection = await this.#open(this.#route === 'failover-port' ? FAILOVER_PORT : PORT);
+      const connection = await this.#open(this.#port);
       if (this.#route === 'redirect') await connection.send('CLIENT', 'CAPA', 'redirect');
       if ((await connection.send('SELECT', this.database)) === 'OK') return connection;
     } catch {
