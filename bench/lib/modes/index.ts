@@ -13,7 +13,7 @@ import { compressionBench } from './compression/main.js';
 import { consoleBench } from './console.js';
 import { costsBench } from './costs/main.js';
 import { sweepBench } from './costs/sweep.js';
-import { databasePortsBench } from './database-ports.js';
+import { databasePortsBench } from './database-ports/main.js';
 import { deletionBench } from './deletion.js';
 import { durableBench } from './durable.js';
 import { embeddedBench } from './embedded/main.js';
@@ -220,10 +220,10 @@ export const MODES = {
     seconds: (s) => FLOODS.length * 3 * (1 + s.rounds * (0.5 + wholeSeconds(s.seconds))),
   },
   'database-ports': {
-    measures: "a database's port on its owner and through a relay, beside Valkey behind HAProxy",
-    times: { rounds: 3, seconds: 2 },
+    measures: "databases' ports beside Valkey behind HAProxy, and a move; --only relay,connections,many,move",
+    times: { rounds: 3, seconds: 1.5 },
     run: databasePortsBench,
-    seconds: (s) => 30 + s.rounds * (3 + 23 * (s.seconds + s.warmup)),
+    seconds: (s) => 40 + s.rounds * (20 + 27 * (s.seconds + s.warmup)),
   },
   pressure: {
     measures:

@@ -59,16 +59,16 @@ export function evenMembers(count: number, cores: readonly number[]): { core: nu
   }));
 }
 
-/** Starts a cluster of primaries, each with its core and slots, and waits until all report cluster_state ok. */
+/** Starts a cluster of primaries, each with its core, slots and own arguments, and waits until all report cluster_state ok. */
 export async function startCluster(
   program: ServerProgram,
-  members: readonly { core: number; slots: SlotRange }[],
+  members: readonly { core: number; slots: SlotRange; args?: readonly string[] }[],
   args: readonly string[] = [],
 ): Promise<BenchNode[]> {
   const nodes: BenchNode[] = [];
   try {
-    for (const [i, { core, slots }] of members.entries()) {
-      nodes.push(await startNode(program, core, args));
+    for (const [i, { core, slots, args: own = [] }] of members.entries()) {
+      nodes.push(await startNode(program, core, [...args, ...own]));
       const { server } = nodes[i]!;
       await server.client.command('CLUSTER', 'SET-CONFIG-EPOCH', `${i + 1}`);
       await server.client.command('CLUSTER', 'ADDSLOTSRANGE', ...slots.map(String));
