@@ -75,6 +75,7 @@ export function asStandaloneServer(text: string, config: Config, db: number): st
   const isProtected = config.value('noeviction-databases').includes(db);
   return text
     .replace(/^((?:server|redis)_mode):cluster/m, '$1:standalone')
+    .replace(/^tcp_port:.*\r\n/m, `$&port_database:${db}\r\n`)
     .replace(/^cluster_enabled:1\r\n(?:.+\r\n)*/m, 'cluster_enabled:0\r\n')
     .replace(/^(# (?:Cluster Info|Group)\r\n)(?:.+\r\n)*/gm, '$1')
     .replace(/^connected_slaves:\d+/m, 'connected_slaves:0')

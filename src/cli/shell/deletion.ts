@@ -205,7 +205,9 @@ export function deleteKeys(session: SessionSettings, settings: DeletionSettings)
         throw new ToolError(`${first.name} is a replica. Name its primary.\nNothing was deleted.`);
     }
     const where = primaries.length > 1 ? `${primaries.length} primaries` : first.name;
-    const scope = `matching "${printable(settings.pattern, '\\')}" in database ${database} of ${where}`;
+    // The port of a database takes SELECT 0 for that database.
+    const selected = parseInfo(String(await first.request(['INFO', 'server']))).port_database ?? database;
+    const scope = `matching "${printable(settings.pattern, '\\')}" in database ${selected} of ${where}`;
     return new Deletion(primaries, servers.clustered, settings, scope).run();
   });
 }

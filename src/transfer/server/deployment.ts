@@ -39,6 +39,18 @@ const ownersText = (ranges: readonly SlotsEntry[]): string =>
     .sort()
     .join();
 
+/**
+ * The port of a database takes SELECT 0 for that database, but INFO lists its keys under their real number. A tool that
+ * relied on the 0 would find no keys to protect, and then delete them. @throws NodeError
+ */
+function requireDatabaseOfPort({ name, confinement }: Shard, { port_database: db }: Fields): void {
+  if (db !== undefined && Number(db) !== confinement?.db)
+    throw new NodeError(
+      name,
+      `this port serves only database ${db}. Name the server's own port, or that database in --db FROM:TO.`,
+    );
+}
+
 export class Deployment {
   readonly shards: Shard[] = [];
   /** INFO of the server that the user named. */
@@ -73,6 +85,7 @@ export class Deployment {
     try {
       const askedMs = Date.now();
       deployment.info = infoFields(await seed.ask(['INFO']));
+      requireDatabaseOfPort(seed, deployment.info);
       const serverMs = Math.ceil(Number(deployment.info.server_time_usec) / 1000);
       // An upper bound, so that a key that the server has expired is always expired at now().
       if (serverMs < askedMs - CLOCK_TOLERANCE_MS || serverMs > Date.now() + CLOCK_TOLERANCE_MS)

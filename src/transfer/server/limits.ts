@@ -13,11 +13,13 @@ export async function exemptFromLimits(shard: Shard): Promise<void> {
   const reply = await shard.request(['CLIENT', 'NO-LIMIT', 'ON']);
   if (!(reply instanceof ReplyError)) return;
   // A user without CONFIG GET sees the limits of the databases in use.
-  if ((await shard.setting(LIMITS)) || /maxmemory=[1-9]/.test(dbstats))
-    throw new NodeError(
-      shard.name,
-      `${LIMITS} could refuse or evict the keys. Give the user +client|no-limit. Nothing was written.`,
-    );
+  if (!(await shard.setting(LIMITS)) && !/maxmemory=[1-9]/.test(dbstats)) return;
+  const isDatabasePort = (await shard.info('server')).port_database !== undefined;
+  const remedy = isDatabasePort ? "Name the server's own port" : 'Give the user +client|no-limit';
+  throw new NodeError(
+    shard.name,
+    `${LIMITS} could refuse or evict the keys. ${remedy}. Nothing was written.`,
+  );
 }
 
 /** A warning for each database that clients would find above its limit. */
