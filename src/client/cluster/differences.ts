@@ -10,7 +10,7 @@ export interface ComparedNode {
 }
 
 /** Each definition by its subject, such as `user app`. */
-type Definitions = ReadonlyMap<string, string>;
+export type Definitions = ReadonlyMap<string, string>;
 
 /** Rules that change no permission, and that only some versions list. */
 const NEUTRAL_RULES = / (alldbs|(skip-)?sanitize-payload)(?= |$)|(?<=\()alldbs /g;
@@ -36,7 +36,7 @@ export async function compareDefinitions(nodes: readonly ComparedNode[]): Promis
 export const compareUsers = (nodes: readonly ComparedNode[]): Promise<string[]> =>
   compare('Users', nodes, readUsers);
 
-async function readUsers(connection: Requester): Promise<Definitions> {
+export async function readUsers(connection: Requester): Promise<Definitions> {
   const lines = (await connection.ask(['ACL', 'LIST'])) as string[];
   return new Map(
     lines.map((line) => {
@@ -49,7 +49,7 @@ async function readUsers(connection: Requester): Promise<Definitions> {
   );
 }
 
-async function readLibraries(connection: Requester): Promise<Definitions> {
+export async function readLibraries(connection: Requester): Promise<Definitions> {
   const libraries = (await connection.ask(['FUNCTION', 'LIST', 'WITHCODE'])) as Value[][];
   return new Map(
     libraries.map((words) => {

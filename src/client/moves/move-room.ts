@@ -18,7 +18,7 @@ import {
   usableBytes,
 } from '../room.js';
 import { findExcesses } from './move-limits.js';
-import { lostProtections } from './protection.js';
+import { compareShards } from './shard-differences.js';
 import { chargePerSlot, sampledMemoryPerSlot } from './slot-usage.js';
 
 const SAMPLE_KEYS = 16;
@@ -66,7 +66,9 @@ export class MoveRoom {
       if (!(error instanceof NodeError)) throw error;
       check.warnings.push(`The limits of the databases were not checked: ${error.message}`);
     });
-    check.warnings.push(...(await lostProtections(moves, memberOf)));
+    const { warnings, obstacles } = await compareShards(moves, memberOf);
+    check.warnings.push(...warnings);
+    check.obstacles.push(...obstacles);
     return check;
   }
 
