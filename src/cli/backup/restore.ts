@@ -19,9 +19,9 @@ import type { Piece } from '../../backup/archive/timeline.js';
 import { fromUtf8 } from '../../base/bytes.js';
 import { counted } from '../../base/counted.js';
 import { globMatch } from '../../base/glob.js';
-import { subtract } from '../../base/slots.js';
+import { type Slots, subtract } from '../../base/slots.js';
 import { syncDirectory, syncFile } from '../../base/sync-directory.js';
-import { isWholeDatabase } from '../../base/whole-databases.js';
+import { isWholeDatabase, slotOfWholeDatabase } from '../../base/whole-databases.js';
 import { ToolError } from '../../client/errors.js';
 import { keySlot } from '../../client/key-slot.js';
 import { SlotSet } from '../../cluster/view/slot-set.js';
@@ -66,6 +66,7 @@ import {
 import { type Footprint, placeMergedTier, temporaryParent } from './scratch-tier.js';
 import {
   flushedDatabases,
+  formatSlots,
   onlyDeployment,
   openArchive,
   requireNamedFlush,
@@ -116,11 +117,19 @@ export async function restore(
   const archive = await openArchive(source, options);
   const chains = onlyDeployment(archive);
   const pieces = selectPieces(archive, chains, options, report);
-  if (flush && options.chain !== undefined && subtract(ALL_SLOTS, pieces[0]!.slots).length > 0)
+  const wholeSlot = await slotOfRestoredDatabase(archive.store, pieces[0]!, options.db?.from);
+  if (flush && options.chain !== undefined && subtract(wholeSlot ?? ALL_SLOTS, pieces[0]!.slots).length > 0)
     throw new ToolError(
       '--flush would also delete the keys of the other shards, which --chain leaves out. Use --replace.',
     );
-  const unflushed = pieces.reduce((left, { slots }) => subtract(left, slots), pieces[0]!.span.assigned);
+  const unflushed = pieces.reduce(
+    (left, { slots }) => subtract(left, slots),
+    wholeSlot ?? pieces[0]!.span.assigned,
+  );
+  if (options.beforeFlush && unflushed.length > 0)
+    report.warning(
+      `Leaving out ${formatSlots(unflushed)}, which have no flush in that second. If "kvasir backup list" shows theirs at another time, repeat this with that time.`,
+    );
   if (options.beforeFlush && (flush || dir !== undefined) && unflushed.length > 0)
     throw new ToolError(
       '--flush and --dir need all shards, but only some were flushed in that second. Use --at without --before-flush.',
@@ -137,6 +146,18 @@ export async function restore(
     report,
   };
   await (dir === undefined ? fillTarget(target!, job) : writeDirectory(dir, job));
+}
+
+/** The one slot that a restore of `db` needs. Null unless that database is whole in the backup. */
+async function slotOfRestoredDatabase(
+  store: Job['store'],
+  { chain }: Piece,
+  db: number | undefined,
+): Promise<Slots | null> {
+  if (db === undefined || !isWholeDatabase(firstWholeOf(await readManifest(store, chain.name)), db))
+    return null;
+  const slot = slotOfWholeDatabase(db);
+  return [[slot, slot]];
 }
 
 async function fillTarget(name: string, job: Job): Promise<void> {

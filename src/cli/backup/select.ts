@@ -188,11 +188,6 @@ function planBeforeFlush(
     if (slots.length > 0 || pieces.length === 0)
       pieces.push({ chain, span: { ...span, to, end: offset }, slots, time: to, isSpanEnd: true });
   }
-  const others = notTaken(pieces[0]!.span.assigned);
-  if (others.length > 0)
-    report.warning(
-      `Leaving out ${formatSlots(others)}, which have no flush in that second. If "kvasir backup list" shows theirs at another time, repeat this with that time.`,
-    );
   return { kind: 'covered', pieces };
 }
 
