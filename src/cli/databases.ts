@@ -83,19 +83,26 @@ export function addDatabasesCommand(program: Command, terminal: Terminal): void 
         const endpoint = endpointOf(
           await withAskedPassword({ ...parseServerWithDatabase(server), ...options }),
         );
-        const primaries = await readPrimaries(endpoint);
-        const rows = rowsOf(primaries);
+        const { primaries, failure } = await readPrimaries(endpoint);
+        // A sum without one primary would pass for the whole, but a whole database has only one.
+        const rows = rowsOf(primaries).filter(({ shard }) => failure === null || shard !== undefined);
+        if (failure !== null && rows.length === 0) throw failure;
         const [field] = COLUMNS[options.sort];
         if (field !== 'db') rows.sort((a, b) => (b[field] ?? -1) - (a[field] ?? -1));
         terminal.out(options.json ? `${JSON.stringify(rows)}\n` : formatTable(rows));
+        if (failure !== null)
+          throw new ToolError(`${failure.message}\nOnly the whole databases of the other shards are listed.`);
         if (!options.json && primaries.length > 1) terminal.out(CLUSTER_NOTE);
       }),
     );
   addAccessOptions(command.optionsGroup('Connection:'));
 }
 
-/** The INFO of each primary. A replica outside a group or cluster stands for itself. @throws ToolError */
-function readPrimaries(endpoint: Endpoint, followsGroup = true): Promise<Primary[]> {
+/** The INFO of each primary that answers, and the error of the others. A replica outside a group or cluster stands for itself. @throws ToolError */
+function readPrimaries(
+  endpoint: Endpoint,
+  followsGroup = true,
+): Promise<{ primaries: Primary[]; failure: ToolError | null }> {
   const settings = {
     ...endpoint,
     database: undefined,
@@ -109,14 +116,15 @@ function readPrimaries(endpoint: Endpoint, followsGroup = true): Promise<Primary
       requireDataServer(connection.name, info);
       return { name: connection.name, info, wholeDatabases: await readOwnDatabases(connection, info) };
     });
-    // A sum without one primary would pass for the whole.
-    const failures = outcomes.filter(hasFailed);
-    if (failures.length > 0) throw new ToolError(failures.map(({ message }) => message).join('\n'));
+    const messages = outcomes.filter(hasFailed).map(({ message }) => message);
+    const failure = messages.length === 0 ? null : new ToolError(messages.join('\n'));
     const primaries = outcomes.filter(hasSucceeded<Primary>);
     const isGroupReplica = primaries.some(
       ({ info: { group_name, role } }) => group_name !== undefined && role !== 'master',
     );
-    return followsGroup && isGroupReplica ? readPrimaries(await groupPrimary(endpoint), false) : primaries;
+    return followsGroup && isGroupReplica
+      ? readPrimaries(await groupPrimary(endpoint), false)
+      : { primaries, failure };
   });
 }
 

@@ -1,7 +1,7 @@
 /** `kvasir cluster check` and `kvasir cluster info`: list the nodes and their problems. */
 
 import { counted } from '../../base/counted.js';
-import { hidesDatabases, keyCount } from '../../base/info-text.js';
+import { hidesDatabases, keyCount, parseInfo } from '../../base/info-text.js';
 import { printable } from '../../base/printable.js';
 import { productOf } from '../../base/product.js';
 import { SLOTS } from '../../base/slots.js';
@@ -19,6 +19,7 @@ import { readInfo, reportsFailure } from '../../client/info.js';
 import { runningMigrations } from '../../client/moves/atomic.js';
 import { findBusMismatches } from './bus-mismatches.js';
 import type { Context } from './context.js';
+import { warnOfMissingLogins } from './node-settings.js';
 import { repairPlacement, showExposures, showPlacement } from './placement.js';
 import { showDurable } from './show-durable.js';
 
@@ -39,7 +40,16 @@ export function runCheck(context: Context, seed: Address, options: CheckOptions)
     for (const text of await findBusMismatches(view)) context.report.warning(text);
     const strays = options.searchMultipleOwners ? await showStraySlots(context, view) : [];
     const settingsMatch = await showSettings(context, view.members);
-    for (const text of await compareDefinitions(view.members)) context.report.warning(printable(text));
+    await warnOfMissingLogins(
+      context,
+      view.members.filter(({ replica }) => replica),
+    );
+    const canWrite = await showWriteErrors(context, view);
+    // A durable node that cannot commit holds back the reply to FUNCTION LIST, and a timeout ends the connection.
+    const differences = await ClusterView.use(seed, context.access, ({ members }) =>
+      compareDefinitions(members),
+    );
+    for (const text of differences) context.report.warning(printable(text));
     for (const text of await findFullDatabases(view.primaries)) context.report.warning(text);
     const durabilityProblems = await showDurable(context, view);
     for (const text of durabilityProblems) context.report.error(text);
@@ -51,7 +61,11 @@ export function runCheck(context: Context, seed: Address, options: CheckOptions)
     const isBackedUp = backups.errors.length === 0;
     const moves = await showPlacement(context, view);
     const isSound =
-      errors.length === 0 && strays.length === 0 && settingsMatch && durabilityProblems.length === 0;
+      errors.length === 0 &&
+      strays.length === 0 &&
+      settingsMatch &&
+      canWrite &&
+      durabilityProblems.length === 0;
     if (!options.repairPlacement || moves.length === 0)
       return (await showExposures(context, view, moves)) && isSound && isBackedUp;
     if (!isSound || view.absent.length > 0)
@@ -149,6 +163,17 @@ export function requireHealthy(context: Context, view: Pick<ClusterView, 'member
   if (errors.length === 0) return;
   for (const text of errors) context.report.error(text);
   throw new ToolError('The cluster has errors. Run "kvasir cluster fix" first.');
+}
+
+/** False if a node cannot write its AOF. */
+async function showWriteErrors({ report }: Context, { members }: ClusterView): Promise<boolean> {
+  const infos = await Promise.all(
+    members.map(({ connection }) => connection.request(['INFO', 'persistence'])),
+  );
+  const failing = members.filter((_, i) => parseInfo(`${infos[i]}`).aof_last_write_status === 'err');
+  for (const { name } of failing)
+    report.error(`${name} cannot write its AOF. Free space, repair its disk, or try BGREWRITEAOF.`);
+  return failing.length === 0;
 }
 
 /** False if the nodes differ in a setting that must be equal. */

@@ -11,6 +11,7 @@ import { ToolError } from '../../client/errors.js';
 import { requireEqualSettings, showFindings } from './command-check.js';
 import type { Context } from './context.js';
 import { withUnusedId } from './node-id.js';
+import { warnOfMissingLogins } from './node-settings.js';
 import { readSites } from './placement.js';
 import { type CreatePlan, createPlan, primaryCount } from './plan-create.js';
 import { findUserMismatch } from './user-mismatches.js';
@@ -107,10 +108,11 @@ export async function applyPlan(
 }
 
 export async function showPlan(
-  { report }: Context,
+  context: Context,
   nodes: readonly Member[],
   plan: CreatePlan<Member>,
 ): Promise<void> {
+  const { report } = context;
   const { primaries, replicas, withPrimary, withSibling } = plan;
   report.step(`${counted(primaries.length, 'primary')}, ${counted(replicas.length, 'replica')}`);
   for (const { node, first, last } of primaries) {
@@ -119,6 +121,10 @@ export async function showPlan(
       report.line(`  replica: ${replica.node.name}`);
     }
   }
+  await warnOfMissingLogins(
+    context,
+    replicas.map(({ node }) => node),
+  );
   const modes = await readDurableNodes(nodes);
   const mixed = mixedModeProblem(modes);
   if (mixed !== null) report.warning(`${mixed}. A failover can lose acknowledged writes.`);

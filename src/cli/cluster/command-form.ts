@@ -13,13 +13,15 @@ import { hasKeys } from '../../client/cluster/keys.js';
 import { isLeaderless, leaderlessAdvice, readShards } from '../../client/cluster/leaderless.js';
 import { strandedReplicas } from '../../client/cluster/stranded.js';
 import { ClusterView, type Member, openMember, withAddresses } from '../../client/cluster/view.js';
+import { readWholeLayout } from '../../client/cluster/whole-databases.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { readInfo } from '../../client/info.js';
 import { runningMigrations } from '../../client/moves/atomic.js';
 import { requireEqualSettings } from './command-check.js';
 import { applyPlan, planCluster, requireDistinct, requireEnoughNodes, showPlan } from './command-create.js';
-import { follow, runAddNode, runDelNode } from './command-nodes.js';
+import { copyFunctions, follow, runAddNode, runDelNode } from './command-nodes.js';
 import type { Context } from './context.js';
+import { copyDatabaseSetup, readDatabaseSettings } from './database-setup.js';
 import { promotionAdvice } from './fix-promotions.js';
 import { applyMove, readSites, unreplicated } from './placement.js';
 import {
@@ -54,6 +56,7 @@ export async function runForm(
       await completeCluster(context, nodes, replicas);
     } else {
       await showPlan(context, nodes, plan);
+      await copyFirstNode(context, nodes);
       if (!context.dryRun) await applyPlan(context, nodes, remaining);
     }
     if (!context.dryRun) context.report.ok(`The cluster has all ${counted(nodes.length, 'node')}.`);
@@ -93,17 +96,27 @@ async function waitForNodes(
   }
 }
 
-/** A standalone server that was restarted as a cluster node has claimed only the slots of its keys. */
+/** A standalone server with whole databases that had no keys at its restart looks like a new node, but has its tenants' setup. */
+async function copyFirstNode(context: Context, [first, ...others]: readonly Member[]): Promise<void> {
+  if (first === undefined || !isAlone(first) || (await readWholeLayout([first])) === null) return;
+  const settings = await readDatabaseSettings(first);
+  for (const node of others.filter(isAlone)) {
+    await copyDatabaseSetup(context, first, settings, node);
+    if (!context.dryRun) await copyFunctions(context, first, node);
+  }
+}
+
+/** A standalone server that was restarted as a cluster node has claimed only the slots of its keys and indexes. */
 async function assignRemainingSlots(
   { report, dryRun }: Context,
   nodes: readonly Member[],
   occupied: readonly boolean[],
 ): Promise<void> {
   const [node, ...others] = nodes.filter((one, i) => occupied[i] || !isAlone(one));
-  if (node === undefined || others.length > 0 || node.lines.length > 1 || !occupied.includes(true)) return;
+  if (node === undefined || others.length > 0 || node.lines.length > 1) return;
   const slots = subtract([[0, SLOTS - 1]], node.slots.ranges());
   if (slots.length === 0) return;
-  report.step(`${node.name} has keys, and gets the remaining ${counted(countOf(slots), 'slot')}`);
+  report.step(`${node.name} gets the remaining ${counted(countOf(slots), 'slot')}`);
   if (!dryRun) await node.connection.ask(['CLUSTER', 'ADDSLOTSRANGE', ...slots.flat()]);
 }
 

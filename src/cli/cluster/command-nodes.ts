@@ -7,21 +7,21 @@ import { readController } from '../../client/cluster/controller.js';
 import { mixedModeProblem, readDurableNodes } from '../../client/cluster/durable.js';
 import { totalKeys } from '../../client/cluster/keys.js';
 import { isLeaderless, leaderlessAdvice, readShards } from '../../client/cluster/leaderless.js';
-import { LIMITS } from '../../client/cluster/limits.js';
 import type { NodeState } from '../../client/cluster/node-state.js';
 import { peerAddress } from '../../client/cluster/peer-address.js';
 import { isAwaited, strandedReplicas } from '../../client/cluster/stranded.js';
 import { type AbsentNode, ClusterView, type Member } from '../../client/cluster/view.js';
 import type { Value } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
-import { readSetting, reportsFailure } from '../../client/info.js';
+import { reportsFailure } from '../../client/info.js';
 import { runningMigrations } from '../../client/moves/atomic.js';
 import { requireEqualSettings, requireHealthy } from './command-check.js';
 import { meet, openEmpty, requireJoined } from './command-create.js';
 import type { Context } from './context.js';
+import { copyDatabaseSetup, readDatabaseSettings } from './database-setup.js';
 import { promotionAdvice } from './fix-promotions.js';
 import { withUnusedId } from './node-id.js';
-import { copyLimits } from './node-settings.js';
+import { warnOfMissingLogins } from './node-settings.js';
 import { requireMajority, requireSameMode } from './require-durable.js';
 import { until, waitForReplicas, waitForService, waitForVoters } from './waiting.js';
 
@@ -47,14 +47,14 @@ export function runAddNode(
     let member = await openEmpty(context, address);
     try {
       const model = primary ?? view.primaries[0] ?? view.members[0]!;
-      const limits = await readSetting(model.connection, LIMITS);
-      await requireEqualSettings(context, [...view.members, member], limits ? [LIMITS] : []);
+      const settings = await readDatabaseSettings(model);
+      await requireEqualSettings(context, [...view.members, member], [...settings.keys()]);
       await requireSameMode(view, member);
       const mixed = mixedModeProblem(await readDurableNodes([...view.members, member]));
       if (mixed !== null) report.warning(`${mixed}.`);
       const role = primary === null ? 'a primary without slots' : `a replica of ${primary.name}`;
       report.step(`${member.name} becomes ${role} in the cluster of ${formatAddress(seed)}`);
-      if (limits) await copyLimits(context, limits, member);
+      await copyDatabaseSetup(context, model, settings, member);
       if (context.dryRun) return true;
       // A replica gets the function libraries from its primary.
       if (primary === null) await copyFunctions(context, await servingPrimary(context, view), member);
@@ -83,6 +83,7 @@ export async function follow(
   member: Member,
   primary: Member,
 ): Promise<void> {
+  await warnOfMissingLogins(context, [member]);
   await member.connection.ask(['CLUSTER', 'REPLICATE', primary.id]);
   const known = await waitForReplicas(context, view, [{ replica: member.id, primary: primary.id }]);
   if (!known) throw new ToolError(`Timed out waiting for every node to see ${member.name} as a replica.`);
@@ -116,7 +117,7 @@ async function servingPrimary(context: Context, view: ClusterView): Promise<Memb
 }
 
 /** Copies the function libraries to a new primary, because all primaries must have the same ones. */
-async function copyFunctions({ report }: Context, from: Member, to: Member): Promise<void> {
+export async function copyFunctions({ report }: Context, from: Member, to: Member): Promise<void> {
   const dump = await from.connection.request(['FUNCTION', 'DUMP']);
   if (dump instanceof ReplyError) {
     const has = !/unknown (sub)?command/i.test(dump.message);

@@ -127,7 +127,7 @@ test('add-node gives a new node the limits, and saves them in its file', async (
 
   const replica = await startNode(...CLUSTER);
   expect(await tool(0, 'add-node', addressOf(replica), addressOf(member!), '--replica')).toContain(
-    'loses the limits when it restarts',
+    'Add database-maxmemory to its configuration',
   );
   expect(await replica.client.send('CONFIG', 'GET', 'database-maxmemory')).toContain('* 2097152 0 none');
 });

@@ -62,9 +62,11 @@ function isReplaced(line: string, overrides: readonly string[]): boolean {
     // CONFIG REWRITE saves `dir` as an absolute path, but a moved or copied cluster must use its own files.
     case 'dir':
       return true;
-    // A later `save` line adds its save points instead of replacing these.
+    // A later line adds its save points or ports instead of replacing these.
     case 'save':
-      return overrides.some((override) => nameOf(override) === 'save');
+    case 'database-ports':
+    case 'database-tls-ports':
+      return overrides.some((override) => nameOf(override) === nameOf(line));
     // A user or role can be declared only once.
     case 'user':
     case 'role':
