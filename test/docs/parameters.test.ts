@@ -11,7 +11,7 @@ const NAME = '[a-z][a-z0-9]*(?:-[a-z0-9]+)+';
 const FOREIGN = [
   ...['allow-fs-read', 'allow-net', 'allow-worker', 'disable-proto', 'disallow-code-generation-from-strings'],
   ...['inband-repl', 'repl-rdb-channel', 'stream-idmp-duration', 'stream-idmp-maxsize'],
-  ...['cluster-async', 'postgresql-doc', 'tokio-comp', 'zstd-napi'],
+  ...['cluster-async', 'postgresql-doc', 'tokio-comp', 'without-gossip', 'zstd-napi'],
   ...['a-b', 'kvasir-http-run', 'shop-kvasir'],
 ];
 
