@@ -128,7 +128,7 @@ test.each([
   ]);
 });
 
-test.each(['secret \n', '\tsecret'])(
+test.each(['secret \n', '\tsecret', 'secret\u00a0\n'])(
   'the spaces of %j in a password file count, with a warning',
   async (text) => {
     const env = { KVASIR_PASSWORD_FILE: fileWith(text) };
@@ -141,6 +141,11 @@ test.each(['secret \n', '\tsecret'])(
     });
   },
 );
+
+test.each(['secret\r', 'secret\n', ' secret'])('KVASIR_PASSWORD %j gets a warning', async (password) => {
+  const { server } = await container({ KVASIR_PASSWORD: password });
+  await server.printed('KVASIR_PASSWORD begins or ends with a space, tab or line break');
+});
 
 test('KVASIR_PASSWORD_FILE that is not UTF-8 gives its bytes', async () => {
   const secret = Buffer.from('pässwörd', 'latin1');
