@@ -27,6 +27,8 @@ export class BusAccess {
   readonly #channels = new Map<BusSocket, PasswordChannel | null>();
   /** The destinations to try without a handshake, which Valkey and a node of 0.9.0 without a password refuse. */
   readonly #withoutPassword = new Set<string>();
+  /** The destinations that have closed the last link during its handshake. */
+  readonly #closedLast = new Set<string>();
   #refusal: { readonly peer: string; readonly at: number } | null = null;
   #warnedAt = Number.NEGATIVE_INFINITY;
 
@@ -56,7 +58,13 @@ export class BusAccess {
     const isPlain =
       !isInbound && !isQuestion && allowsNone && (keys.length === 1 || this.#withoutPassword.has(peer));
     const write = (bytes: Buffer) => socket.write(bytes);
-    const channel = isPlain ? null : new PasswordChannel(isInbound, keys, { ...ends, write });
+    const established = (): void => {
+      this.#closedLast.delete(peer);
+      ends.established();
+    };
+    const channel = isPlain ? null : new PasswordChannel(isInbound, keys, { ...ends, write, established });
+    // A node also closes a handshake when it drops a key or stops, so only a refused retry is reported.
+    const isRetry = this.#closedLast.has(peer);
     let hasConnected = false;
     this.#channels.set(socket, channel);
     const connected = (): void => {
@@ -65,12 +73,16 @@ export class BusAccess {
     const closed = (): void => {
       this.#channels.delete(socket);
       const wasRefused = channel === null ? socket.bytesRead === 0 : !channel.isEstablished;
-      if (isInbound || isQuestion || !hasConnected || !wasRefused) return;
+      if (isInbound || isQuestion) return;
+      this.#closedLast.delete(peer);
+      if (!hasConnected || !wasRefused) return;
       if (this.#withoutPassword.size >= MAX_DESTINATIONS) this.#withoutPassword.clear();
       if (allowsNone && channel !== null) this.#withoutPassword.add(peer);
       else this.#withoutPassword.delete(peer);
-      if (!allowsNone && socket.hasEnded)
-        this.refused(peer, `${peer} does not accept our password for the bus.`);
+      if (allowsNone || !socket.hasEnded) return;
+      if (this.#closedLast.size >= MAX_DESTINATIONS) this.#closedLast.clear();
+      this.#closedLast.add(peer);
+      if (isRetry) this.refused(peer, `${peer} does not accept our password for the bus.`);
     };
     socket.once('connect', this.boundary.wrap(TASK, 'continue', connected));
     socket.once('close', this.boundary.wrap(TASK, 'continue', closed));

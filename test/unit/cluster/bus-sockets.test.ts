@@ -68,7 +68,7 @@ function start(keys: string[] = []) {
     sockets.connect(outbound, host, port);
     return outbound;
   };
-  return { sockets, links, config, received, connect };
+  return { sockets, links, config, rules, received, connect };
 }
 
 async function listen(serve: (socket: Socket) => unknown): Promise<number> {
@@ -194,6 +194,18 @@ test('each address of a name is tried, and a last message arrives before the end
   await expect
     .poll(() => links.linkFailed)
     .toHaveBeenCalledWith(refused, expect.stringContaining('ECONNREFUSED'));
+});
+
+test('a closed handshake counts as a refused password only if a retry is closed too', async () => {
+  const { sockets, links, rules, connect } = start(['key']);
+  const port = await listen((socket) => socket.resume().end());
+  for (let i = 0; i < 2; i++) connect('127.0.0.1', port);
+  await expect.poll(() => links.linkDown).toHaveBeenCalledTimes(2);
+  expect([rules.warn.mock.calls, sockets.refusedPeer]).toEqual([[], null]);
+  connect('127.0.0.1', port);
+  await expect
+    .poll(() => rules.warn)
+    .toHaveBeenCalledWith(expect.stringContaining('does not accept our password'));
 });
 
 test('a host is probed although bind-source-addr is a host name', async () => {
