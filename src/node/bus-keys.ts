@@ -23,7 +23,7 @@ import type { LinkRules } from '../bus/keyed-links.js';
 import type { Config } from '../config/config.js';
 import { CloneCheck } from './clone-check.js';
 import { KeyFile, type StoredKeys } from './key-file.js';
-import { isPlaceParameter, NOWHERE, OwnPlace } from './place.js';
+import { isPlaceParameter, NOWHERE, OwnPlace, type Place } from './place.js';
 
 /** In ms. */
 const REVIEW_PERIOD = 200;
@@ -152,11 +152,16 @@ export class BusKeys implements SocketRules {
     this.offered = [
       ...new Set([...(found?.keys ?? []), ...(usedNoPassword(found !== null) ? [NO_PASSWORD] : [])]),
     ];
-    if (found !== null && found.keys.length > 0 && current.length > 0) this.#withheld = found;
+    if (found !== null && found.keys.length > 0) this.#withheld = found;
     this.#hadPassword = this.hasPassword;
     this.#adopt(current);
-    const objection = this.#withheld && this.#place.differenceFrom(this.#withheld.place);
+    const objection = this.#requiredPlace && this.#place.differenceFrom(this.#requiredPlace);
     if (objection) this.#dropAsClone(objection);
+  }
+
+  /** A node without current keys depends on the stored ones at every start, so it may use them at any place. */
+  get #requiredPlace(): Place | null {
+    return this.#withheld === null || this.#current.length === 0 ? null : this.#withheld.place;
   }
 
   /** Why a node with these other members would run cut off, or null. */
@@ -196,7 +201,7 @@ export class BusKeys implements SocketRules {
       ...this.deps,
       sockets: this.#sockets,
       owner: this.owner,
-      stored: this.#withheld.place,
+      stored: this.#requiredPlace,
       place: this.#place,
       passed: () => {
         this.#withheld = null;

@@ -4,6 +4,7 @@
  *
  * The check passes once the node is at the place where it stored the keys (place.ts), and a member has answered that no other
  * process has its ID. It goes on for as long as the node has stored keys, because the original may have been down.
+ * A node without a required place has only one round, and passes unless a member reports such a process.
  */
 
 import type { ErrorBoundary } from '../base/error-boundary.js';
@@ -21,8 +22,8 @@ export interface CloneCheckDependencies {
   readonly boundary: ErrorBoundary;
   readonly sockets: Pick<BusSockets, 'survey' | 'release'>;
   readonly owner: { myId(): string; members(): BusMember[] };
-  /** Where the keys were stored. */
-  readonly stored: Place;
+  /** Where the keys were stored; null if the node may use them anywhere. */
+  readonly stored: Place | null;
   readonly place: OwnPlace;
   passed(): void;
   /** May follow passed(). The check has then stopped. */
@@ -68,6 +69,7 @@ export class CloneCheck {
     }
     // Without a verdict, the node still links with those that have its current keys.
     deps.sockets.release();
+    if (deps.stored === null) return;
     const next = deps.boundary.wrap(TASK, 'stop', () => this.#startRound());
     this.#timer = setTimeout(next, PAUSE[this.#state]).unref();
   }
@@ -76,11 +78,12 @@ export class CloneCheck {
     const { place, stored } = this.deps;
     const isPending = this.#state === 'pending';
     const [listed, ...inquiries] = await Promise.all([
-      isPending ? this.#askListedName() : ('passed' as const),
+      isPending && stored !== null ? this.#askListedName(stored) : ('passed' as const),
       ...this.#nextMembers().map((member) => this.#ask(member)),
     ]);
     const twin = inquiries.find(({ answer }) => answer?.twin !== undefined)?.answer?.twin;
     if (twin !== undefined) return { objection: `a member hears from its ID at ${twin}` };
+    if (stored === null) return 'passed';
     const objection = isPending ? place.differenceFrom(stored) : null;
     if (objection !== null) return { objection };
     if (listed !== 'passed' && !place.hasNameOf(stored)) return listed;
@@ -88,8 +91,8 @@ export class CloneCheck {
   }
 
   /** A name in `failover-peers` is ours if this process answers there. The name server may lag behind a new address. */
-  async #askListedName(): Promise<Verdict> {
-    const { owner, place, sockets, stored } = this.deps;
+  async #askListedName(stored: Place): Promise<Verdict> {
+    const { owner, place, sockets } = this.deps;
     const peer = place.listedPeer(stored);
     if (peer === undefined || place.hasNameOf(stored)) return 'unknown';
     const { answer } = await sockets.survey.inquire(peer.host, peer.busPort, false);

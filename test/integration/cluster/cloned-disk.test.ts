@@ -1,5 +1,6 @@
 /** A node that starts with a new password uses the stored keys of the bus only if it is no clone (src/node/clone-check.ts). */
-import { cpSync } from 'node:fs';
+import { cpSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { keyFor, keysIn, opensBus } from '../../support/bus-keys.js';
 import { GroupNode, groupNodes, NAME, settled } from '../../support/group.js';
@@ -121,6 +122,25 @@ test.each([
   await original.kill();
   await run(staging, 'staging', ...options(staging.port));
   await isIsolated(staging, /may be a clone: the keys were stored at node-\d+\.test with the bus port/);
+});
+
+test('a password that only ACL rules have keeps out a clone, but not its original at a new address', async () => {
+  const { clone, run, names, original, keysOf, listing } = await startProduction('gossip cluster', 'bound');
+  const runWithAclFile = async (node: GroupNode, password: string) => {
+    writeFileSync(join(node.directory, 'users.acl'), `user default on >${password} ~* &* +@all\n`);
+    await run(node, password, '--requirepass', '', '--aclfile', 'users.acl');
+  };
+  const staging = await clone();
+  await runWithAclFile(staging, 'staging');
+  await staging.process!.logged(/may be a clone: a member hears from its ID/);
+  expect(await opensBus(staging.busPort, 'production', staging.host)).toBe(false);
+  expect(await listing()).not.toContain(staging.host);
+
+  await original.kill('SIGTERM');
+  names.giveAddress(original);
+  await runWithAclFile(original, 'new');
+  await expect.poll(listing).toContain(original.address);
+  expect(keysOf(original)).toEqual([keyFor('production')]);
 });
 
 test('a clone that starts while the members are down is checked when they return, also after its own restart', async () => {
