@@ -1,5 +1,5 @@
 /** The steps of "Change a password" in docs/guides/security.md, while a client writes to every shard. */
-import { writeFileSync } from 'node:fs';
+import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { keyFor, keysIn } from '../../support/bus-keys.js';
@@ -12,7 +12,9 @@ type Kind = (typeof KINDS)[number];
 
 /** In slots 3300 and 15495. */
 const KEYS = ['b', 'a'];
-const BOTH_PASSWORDS = 'user default on >old >new ~* &* +@all';
+
+/** Where the default user's password is. The line in an ACL file has a rule of its own, which must last. */
+type Source = 'requirepass' | 'requirepass and an ACL file' | 'an ACL file';
 
 /** A group of three, or two shards with a replica each. Every node has a name and an address of its own. */
 class Deployment {
@@ -23,20 +25,21 @@ class Deployment {
     readonly kind: Kind,
     readonly nodes: readonly GroupNode[],
     private readonly names: PodNames,
+    private readonly source: Source,
   ) {
     this.serving = new Set(nodes);
   }
 
-  static async start(kind: Kind, hasAclFile = false): Promise<Deployment> {
+  static async start(kind: Kind, source: Source, prepare?: (node: GroupNode) => void): Promise<Deployment> {
     const names = new PodNames();
     const nodes = await groupNodes(kind === 'group' ? 3 : 4);
-    const deployment = new Deployment(kind, nodes, names);
+    const deployment = new Deployment(kind, nodes, names, source);
     for (const node of nodes) {
       names.giveAddress(node);
       node.password = 'old';
       node.config = join(node.directory, 'kvasir.conf');
-      if (hasAclFile) writeFileSync(join(node.directory, 'users.acl'), '');
-      deployment.configure(node, 'old', hasAclFile ? 'aclfile users.acl' : '');
+      deployment.configure(node, 'old');
+      prepare?.(node);
     }
     await Promise.all(nodes.map((node) => deployment.#run(node)));
     if (kind !== 'group') await deployment.#formCluster();
@@ -45,9 +48,16 @@ class Deployment {
   }
 
   /** A group's replicas log in with `requirepass` unless `primaryauth` is set. */
-  configure(node: GroupNode, password: string, line = ''): void {
-    const login = this.kind === 'group' ? '' : `primaryauth ${password}`;
-    writeFileSync(node.config!, `requirepass ${password}\n${login}\n${line}\n`);
+  configure(node: GroupNode, password: string, valid = [password]): void {
+    const { kind, source } = this;
+    const line = `user default on ${valid.map((one) => `>${one}`).join(' ')} ~* &* +@all`;
+    const lines = [
+      source === 'an ACL file' ? '' : `requirepass ${password}`,
+      kind === 'group' && source !== 'an ACL file' ? '' : `primaryauth ${password}`,
+      source !== 'requirepass' ? 'aclfile users.acl' : valid.length > 1 ? line : '',
+    ];
+    writeFileSync(node.config!, `${lines.join('\n')}\n`);
+    if (source !== 'requirepass') writeFileSync(join(node.directory, 'users.acl'), `${line} -flushall\n`);
   }
 
   #run(node: GroupNode): Promise<void> {
@@ -123,7 +133,8 @@ class Deployment {
       const file = this.kind === 'group' ? 'group.conf' : 'nodes.conf';
       await expect.poll(() => keysIn(node.directory, file)).toEqual([keyFor('new')]);
       expect(await node.send('AUTH', 'old')).toMatchObject({ message: expect.stringMatching(/^WRONGPASS/) });
-      expect(node.log).not.toMatch(/WRONGPASS|may be a clone/);
+      expect(node.log).not.toMatch(/WRONGPASS|may be a clone|A restart will undo/);
+      if (this.source !== 'requirepass') expect(`${await node.send('ACL', 'LIST')}`).toContain('-flushall');
     }
   }
 }
@@ -215,39 +226,54 @@ async function underLoad(deployment: Deployment) {
 }
 
 describe.each(KINDS)('the password of a %s changes without an outage', (kind) => {
-  test('by commands, and lasts when the nodes come back at new addresses', async () => {
-    const deployment = await Deployment.start(kind, true);
-    const load = await underLoad(deployment);
-    const sendToAll = (command: string) =>
-      load.onEachNode(async (node) => {
-        expect(await node.send(...command.split(' '))).toBe('OK');
-        // The replicas log in again.
-        await node.send('CLIENT', 'KILL', 'TYPE', 'replica');
-        await deployment.whole();
-      });
-    await sendToAll('ACL SETUSER default >new');
-    await load.switchClients();
-    for (const command of ['CONFIG SET primaryauth new', 'CONFIG SET requirepass new', 'CONFIG REWRITE'])
-      await sendToAll(command);
-    await deployment.hasOnlyNewPassword();
-    await load.onEachNode((node) => deployment.restart(node, true));
-    await load.finish();
-  });
+  test.each(['requirepass', 'requirepass and an ACL file', 'an ACL file'] as const)(
+    'in %s by commands, and lasts when the nodes come back at new addresses',
+    async (source) => {
+      const addEmptyAclFile = ({ directory, config }: GroupNode) => {
+        writeFileSync(join(directory, 'users.acl'), '');
+        appendFileSync(config!, 'aclfile users.acl\n');
+      };
+      const deployment = await Deployment.start(
+        kind,
+        source,
+        source === 'requirepass' ? addEmptyAclFile : undefined,
+      );
+      const load = await underLoad(deployment);
+      const sendToAll = (command: string) =>
+        load.onEachNode(async (node) => {
+          expect(await node.send(...command.split(' '))).toBe('OK');
+          // The replicas log in again.
+          await node.send('CLIENT', 'KILL', 'TYPE', 'replica');
+          await deployment.whole();
+        });
+      await sendToAll('ACL SETUSER default >new');
+      await load.switchClients();
+      const removal = source === 'an ACL file' ? 'ACL SETUSER default <old' : 'CONFIG SET requirepass new';
+      for (const command of ['CONFIG SET primaryauth new', removal, 'CONFIG REWRITE'])
+        await sendToAll(command);
+      await deployment.hasOnlyNewPassword();
+      await load.onEachNode((node) => deployment.restart(node, true));
+      await load.finish();
+    },
+  );
 
   test.each([
-    ['their old', false],
-    ['new', true],
-  ])('by rolling restarts at %s addresses', async (_, moves) => {
-    const deployment = await Deployment.start(kind);
+    ['requirepass', 'their old'],
+    ['requirepass', 'new'],
+    ['requirepass and an ACL file', 'their old'],
+    ['requirepass and an ACL file', 'new'],
+    ['an ACL file', 'new'],
+  ] as const)('in %s by rolling restarts at %s addresses', async (source, addresses) => {
+    const deployment = await Deployment.start(kind, source);
     const load = await underLoad(deployment);
-    const restartAll = (password: string, line?: string) =>
+    const restartAll = (password: string, valid?: string[]) =>
       load.onEachNode((node) => {
-        deployment.configure(node, password, line);
-        return deployment.restart(node, moves);
+        deployment.configure(node, password, valid);
+        return deployment.restart(node, addresses === 'new');
       });
-    await restartAll('old', BOTH_PASSWORDS);
+    await restartAll('old', ['old', 'new']);
     await load.switchClients();
-    await restartAll('new', BOTH_PASSWORDS);
+    await restartAll('new', ['old', 'new']);
     await restartAll('new');
     await load.finish();
   });
