@@ -20,9 +20,10 @@ import {
   type PasswordSources,
   resolveDefaultPassword,
 } from './default-password.js';
+import { applyToStored } from './default-to-store.js';
 import { applyLine, parseAclFile } from './file.js';
 import { AclLog, type Refusal } from './log.js';
-import { NOPASS_CONFLICT, PASSWORD_LOG, passwordConflict } from './password-texts.js';
+import { NOPASS_CONFLICT, PASSWORD_LOG, passwordConflict, RIGHTS_NOT_STORED } from './password-texts.js';
 import { checkRoleName, Role } from './role.js';
 import { hasSpaces, joinSelectors, RULE_ERRORS } from './rules.js';
 import type { RuleContext } from './selector.js';
@@ -318,18 +319,29 @@ export class Acl {
       if (error !== null) return `Error in ACL SETUSER modifier '${rule}': ${RULE_ERRORS[error]}`;
     }
     this.#put(user);
-    if (name === DEFAULT_USER) {
-      this.#defaultToStore = this.#defaultToStore.clone();
-      // The removal of a password that only CONFIG SET has given fails here, and is not needed.
-      for (const rule of rules) this.#defaultToStore.apply(rule);
-    }
+    const isStored = name !== DEFAULT_USER || this.#changeDefaultToStore(rules);
+    if (isStored) this.#autosaved?.changed(`user ${name}`, rules);
     return null;
+  }
+
+  /** Returns false if the rules have to wait for CONFIG REWRITE or ACL SAVE. */
+  #changeDefaultToStore(rules: readonly string[]): boolean {
+    const changed = applyToStored(this.#defaultToStore, rules, this.#default, this.#impliedDefault(''));
+    if (changed !== null) this.#defaultToStore = changed;
+    else if (this.#autosaved !== null) this.#options.log.warning(RIGHTS_NOT_STORED);
+    return changed !== null;
+  }
+
+  /** Null unless `acl-autosave` follows the changes of this ACL. */
+  get #autosaved(): StoredUsers | null {
+    return this.autosaves && !this.#isDraft ? this.#file : null;
   }
 
   /** Returns false if the user does not exist. The default user cannot be removed. */
   remove(name: string): boolean {
     if (!this.#users.delete(name)) return false;
     this.#subscribable.delete(name);
+    this.#autosaved?.deleted(`user ${name}`);
     this.#options.native.acl.removeUser(name);
     return true;
   }
@@ -375,6 +387,7 @@ export class Acl {
       if (error !== null) return `Error in ACL SETROLE modifier '${rule}': ${RULE_ERRORS[error]}`;
     }
     this.#roles.set(name, role);
+    this.#autosaved?.changed(`role ${name}`, rules);
     for (const user of this.holders(name)) this.#put(user);
     return null;
   }
@@ -385,7 +398,9 @@ export class Acl {
     const inUse = names.find((name) => held.has(name));
     if (inUse !== undefined)
       return `Role '${inUse}' is assigned to one or more users. Remove it from them first.`;
-    return names.filter((name) => this.#roles.delete(name)).length;
+    const removed = names.filter((name) => this.#roles.delete(name));
+    for (const name of removed) this.#autosaved?.deleted(`role ${name}`);
+    return removed.length;
   }
 
   /** Replaces all users and roles by those of the ACL file. Returns why that cannot be done, or null. */
@@ -507,16 +522,14 @@ export class Acl {
   save(): boolean {
     if (!this.#file.save(this.fileLines())) return false;
     this.#defaultToStore = this.#default;
-    const { config, log } = this.#options;
-    if (
-      config.str('failover-group') !== '' &&
-      !this.#requirepassWins &&
-      this.#requirepass !== this.#file.nextPassword
-    )
-      log.warning(
-        'WARNING: The configuration still has the former requirepass, with which replicas log in after a restart. Run CONFIG REWRITE too.',
-      );
     return true;
+  }
+
+  /** Whether the next start accepts this login, once the ACL file has been written. */
+  willAccept(name: string, password: string): boolean {
+    if (name === DEFAULT_USER && this.#requirepassWins && password === this.#file.nextPassword) return true;
+    const user = name === DEFAULT_USER ? this.#defaultToStore : this.#users.get(name);
+    return user?.enabled === true && (user.isOpen || user.hasPassword(password));
   }
 
   /** Whether `acl-autosave` applies. */
@@ -525,12 +538,12 @@ export class Acl {
     return config.str('aclfile') !== '' && config.bool('acl-autosave');
   }
 
-  /** Writes the changes of users to the ACL file. */
-  autosave(): void {
-    if (!this.autosaves) return;
+  /** Writes the changes of users to the ACL file. Returns whether it has them all. */
+  autosave(): boolean {
+    if (!this.autosaves) return false;
     const stored = this.#defaultToStore;
     const live = `user ${this.#default.describe()}`;
-    this.#file.update({
+    return this.#file.update({
       lines: this.fileLines().map((line) => (line === live ? `user ${stored.describe()}` : line)),
       isDefaultImplied: this.#isImpliedBy(this.#file.nextPassword, stored),
     });

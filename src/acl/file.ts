@@ -25,14 +25,17 @@ export function wordsOf(raw: string): string[] {
   if (line === '' || line.startsWith('#')) return [];
   const words = line.split(' ');
   // The rules of a stamp would undo a `nopass` that someone has put before it.
-  return words[1] === DEFAULT_USER && words.includes('nopass') ? withoutStamp(line).split(' ') : words;
+  return words[1] === DEFAULT_USER && / nopass(?: |$)/i.test(line) ? withoutStamp(line).split(' ') : words;
 }
 
-/** The line of a user or role as the server would write it. Empty if it has an error. */
-export function describeLine(line: string, context: RuleContext): string {
+/** The line of a user or role as the server would write it after these `rules`. Empty if the line has an error. */
+export function describeLine(line: string, context: RuleContext, rules: readonly string[] = []): string {
   const [keyword, name = '', ...args] = wordsOf(line);
   const subject = keyword === 'role' ? new Role(name, context) : new User(name, context);
-  return applyLine(subject, args, '') === '' ? `${keyword} ${subject.describe()}` : '';
+  if (applyLine(subject, args, '') !== '') return '';
+  // A rule that fails is not needed, such as the removal of a password that the line lacks.
+  for (const rule of rules) subject.apply(rule);
+  return `${keyword} ${subject.describe()}`;
 }
 
 /** Returns the users and roles in a file's text, or all its errors. `file` is its name in messages. */

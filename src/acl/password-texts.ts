@@ -1,4 +1,4 @@
-/** What the log and a refused start say about the decisions of default-password.ts. */
+/** What the log and a refused start say about the default user's password. */
 
 import type { PasswordDecision } from './default-password.js';
 
@@ -35,3 +35,6 @@ export const NOPASS_CONFLICT =
 export const passwordConflict = (file: string) =>
   `requirepass would have no effect, because the 'user default' line in ${file} has other passwords. ` +
   'Remove requirepass if those are valid. Otherwise replace them with its password, or remove the line.';
+
+export const RIGHTS_NOT_STORED =
+  'acl-autosave does not store this change of the default user, because a restart would give its rights to the login that CONFIG SET requirepass has replaced. Run CONFIG REWRITE to keep both.';

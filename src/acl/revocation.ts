@@ -1,8 +1,11 @@
 /** What a change of users takes away. */
-import type { Acl } from './acl.js';
 import type { User } from './user.js';
 
 const USER_COMMANDS = ['acl|setuser', 'acl|deluser', 'acl|setrole', 'acl|delrole', 'acl|load', 'config|set'];
+
+interface Rights {
+  allows(user: string, command: string): boolean;
+}
 
 /** Whether `after` refuses a login that `before` accepted. */
 export function revokesLogin(before: User, after: User | undefined): boolean {
@@ -13,6 +16,6 @@ export function revokesLogin(before: User, after: User | undefined): boolean {
 }
 
 /** Whether the user has lost a command that changes users. */
-export function demotes(before: Acl, after: Acl, name: string): boolean {
+export function demotes(before: Rights, after: Rights, name: string): boolean {
   return USER_COMMANDS.some((command) => before.allows(name, command) && !after.allows(name, command));
 }

@@ -3,6 +3,7 @@
  * `requirepass` thus knows of an edit. The stamp is two rules that cancel out, `#HASH !HASH`, so Valkey reads the line too.
  */
 
+import { trimBytes } from '../base/bytes.js';
 import { hashPassword } from './user.js';
 
 const STAMP = / +#([0-9a-f]{64}) +!\1(?=\s|$)/;
@@ -17,5 +18,5 @@ export const withoutStamp = (line: string): string => line.replace(STAMP, '');
 /** At the end, because scripts recognise the line by its beginning. */
 export function withStamp(line: string, requirepass: string): string {
   const stamp = stampOf(requirepass);
-  return `${withoutStamp(line).trimEnd()} #${stamp} !${stamp}`;
+  return `${trimBytes(withoutStamp(line), ' \t\r')} #${stamp} !${stamp}`;
 }

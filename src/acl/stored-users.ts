@@ -2,7 +2,8 @@
  * A server's `aclfile`: the lines that it had when it was last loaded or written, and `acl-autosave`.
  *
  * An autosave replaces the lines of the users and roles that have changed since, and keeps every other line as it is in the file
- * now. The `user default` line is added once `requirepass` does not imply it, and is never removed.
+ * now. If such a line has an edit that was not loaded, the commands' rules are applied to the edited line, so that neither change is
+ * lost. The `user default` line is added once `requirepass` does not imply it, and is never removed.
  */
 
 import { accessSync, constants, realpathSync } from 'node:fs';
@@ -11,7 +12,7 @@ import { strerror } from '../base/errno.js';
 import type { Log } from '../base/log.js';
 import { readTextFile } from '../base/text-file.js';
 import type { Config } from '../config/config.js';
-import { describeLine, parseAclFile, wordsOf, writeAclFile } from './file.js';
+import { describeLine, wordsOf, writeAclFile } from './file.js';
 import { listSubjects, subjectOf } from './lines.js';
 import type { RuleContext } from './selector.js';
 import { stampIn, stampOf, withStamp } from './stamp.js';
@@ -34,6 +35,7 @@ interface KnownLine {
 
 /** By subject. Undefined removes the line. */
 type Changes = Map<string, KnownLine | undefined>;
+type LineTexts = Map<string, string | undefined>;
 
 const DEFAULT_SUBJECT = `user ${DEFAULT_USER}`;
 
@@ -42,11 +44,22 @@ const linesOf = (text: string): string[] => (text === '' ? [] : text.replace(/\r
 const subjectIn = (line: string): string => wordsOf(line).slice(0, 2).join(' ');
 const bySubject = (lines: readonly string[]) => new Map(lines.map((line) => [subjectIn(line), line]));
 
+/** The `role NAME` of each role that a user's line names. */
+const rolesIn = (line: string): string[] =>
+  wordsOf(line)
+    .slice(2)
+    .flatMap((rule) => /^role=(.+)/i.exec(rule)?.[1]?.split(',') ?? [])
+    .map((name) => `role ${name}`);
+
 export class StoredUsers {
   /** The `requirepass` that the next start would have. */
   nextPassword: string;
   /** By subject. */
   #known = new Map<string, KnownLine>();
+  /** By subject: the rules of the commands since the last autosave. */
+  readonly #newRules = new Map<string, string[]>();
+  /** The subjects that commands have deleted, until the file has lost their former lines. */
+  readonly #deleted = new Set<string>();
 
   constructor(
     private readonly deps: { readonly config: Config; readonly log: Log },
@@ -77,6 +90,8 @@ export class StoredUsers {
   loaded(text: string, lines: readonly string[]): void {
     const found = bySubject(linesOf(text));
     this.#known = new Map();
+    this.#newRules.clear();
+    this.#deleted.clear();
     for (const rules of lines) {
       const line = found.get(subjectOf(rules));
       if (line !== undefined) this.#known.set(subjectOf(rules), { text: line, rules });
@@ -86,6 +101,15 @@ export class StoredUsers {
   /** Each start will turn the loaded default user into this one, so its line can stay. */
   defaultResolvesTo(resolved: string): void {
     this.#known.set(DEFAULT_SUBJECT, { ...this.#known.get(DEFAULT_SUBJECT)!, resolved });
+  }
+
+  /** A command has applied these rules to a user or role. */
+  changed(subject: string, rules: readonly string[]): void {
+    this.#newRules.set(subject, [...(this.#newRules.get(subject) ?? []), ...rules]);
+  }
+
+  deleted(subject: string): void {
+    this.#deleted.add(subject);
   }
 
   /** Writes every user, whatever the file has. Returns false on failure, and logs the reason. */
@@ -99,15 +123,15 @@ export class StoredUsers {
     return error === null;
   }
 
-  /** Writes the lines that have changed. A failure only warns, and the next call tries again. */
-  update(users: UsersToStore): void {
+  /** Writes the lines that have changed. Returns false on failure, and logs the reason. The next call then tries again. */
+  update(users: UsersToStore): boolean {
     const changes = this.#changesOf(users);
-    if (changes.size === 0) return;
-    const failure = this.#write(changes);
-    if (failure === null) return;
+    const failure = changes.size === 0 ? null : this.#write(changes);
+    this.#newRules.clear();
+    if (failure === null) return true;
     const file = this.deps.config.str('aclfile');
     const hasNewRules = [...changes].some(
-      ([subject, line]) => line?.rules !== this.#known.get(subject)?.rules,
+      ([subject, line]) => line === undefined || line.rules !== this.#known.get(subject)?.rules,
     );
     if (hasNewRules)
       this.deps.log.warning(
@@ -117,16 +141,20 @@ export class StoredUsers {
       this.deps.log.notice(
         `The 'user default' line in ${file} is not stamped, so change its password together with requirepass. ${failure}.`,
       );
+    return false;
   }
 
   #changesOf({ lines, isDefaultImplied }: UsersToStore): Changes {
-    const changes: Changes = new Map([...this.#known.keys()].map((subject) => [subject, undefined]));
+    const changes: Changes = new Map(
+      [...this.#known.keys(), ...this.#deleted].map((subject) => [subject, undefined]),
+    );
     for (const rules of lines) {
       const subject = subjectOf(rules);
       const known = this.#known.get(subject);
       if (subject === DEFAULT_SUBJECT && known === undefined && isDefaultImplied) continue;
       const text = known?.rules === rules ? this.#restamped(known) : this.#stamped(rules);
-      if (text === known?.text || rules === known?.resolved) changes.delete(subject);
+      const isStored = (text === known?.text || rules === known?.resolved) && !this.#deleted.has(subject);
+      if (isStored) changes.delete(subject);
       else changes.set(subject, { text, rules });
     }
     return changes;
@@ -157,41 +185,46 @@ export class StoredUsers {
     }
     const lines = linesOf(found);
     const present = bySubject(lines);
-    // A deletion is always written, so that no login comes back.
-    const edited = [...changes].flatMap(([subject, line]) =>
-      line !== undefined && this.#isEdited(present.get(subject), this.#known.get(subject), line)
-        ? [subject]
-        : [],
-    );
-    const writable = new Map([...changes].filter(([subject]) => !edited.includes(subject)));
-    const text = textOf(withChanges(lines, writable));
-    const remedy = 'Keep that with ACL LOAD, or overwrite it with ACL SAVE';
-    if (this.#breaksRoles(found, text, present))
-      return `The roles have an edit that was not loaded. ${remedy}`;
+    const texts: LineTexts = new Map();
+    for (const [subject, line] of changes) {
+      // A deletion is always written, so that no login comes back.
+      const text = line && this.#textFor(subject, line, present.get(subject));
+      if (text !== null) texts.set(subject, text);
+    }
+    // A line that was not loaded may need a role that a command has deleted, or the other way round.
+    const edited = withChanges(lines, texts);
+    const kept = bySubject(edited);
+    const missingRoles = [...new Set(edited.flatMap(rolesIn))].filter((role) => !kept.has(role));
+    for (const role of missingRoles)
+      texts.set(role, present.get(role) ?? (changes.get(role) ?? this.#known.get(role))?.text);
+    const text = textOf(withChanges(lines, texts));
     // Several servers may share the file, and get the same commands.
     const failure = text === textOf(lines) ? null : this.#replace(text);
     if (failure !== null) return failure;
-    for (const [subject, line] of writable) {
+    const unsaved: string[] = [];
+    for (const [subject, line] of changes) {
+      if (!texts.has(subject) || (line === undefined && texts.get(subject) !== undefined)) {
+        unsaved.push(subject);
+        continue;
+      }
+      this.#deleted.delete(subject);
       if (line === undefined) this.#known.delete(subject);
       else this.#known.set(subject, line);
     }
-    return edited.length === 0
+    return unsaved.length === 0
       ? null
-      : `For ${listSubjects(edited)}, the file has an edit that was not loaded. ${remedy}`;
+      : `For ${listSubjects(unsaved)}, the file has an edit that was not loaded. Keep that with ACL LOAD, or overwrite it with ACL SAVE`;
   }
 
-  /** Whether the file's line, or the lack of one, gives other rules than it did and than it should. */
-  #isEdited(found: string | undefined, known: KnownLine | undefined, wanted: KnownLine): boolean {
-    if (found === known?.text) return false;
-    return found === undefined || ![known?.rules, wanted.rules].includes(describeLine(found, this.context));
-  }
-
-  /** A line that the server has not loaded may need a role that a command has deleted, or the other way round. */
-  #breaksRoles(before: string, after: string, present: ReadonlyMap<string, string>): boolean {
-    const isLoaded = (subject: string) => present.get(subject) === this.#known.get(subject)?.text;
-    const subjects = [...present.keys(), ...this.#known.keys()].filter((subject) => subject !== '');
-    const isValid = (text: string) => typeof parseAclFile(text, '', this.context) !== 'string';
-    return /role=/i.test(after) && !subjects.every(isLoaded) && !isValid(after) && isValid(before);
+  /** What replaces the line `found` of the file. Null if that has an edit to which the change cannot be applied. */
+  #textFor(subject: string, wanted: KnownLine, found: string | undefined): string | null {
+    const known = this.#known.get(subject);
+    if (found === known?.text || this.#deleted.has(subject)) return wanted.text;
+    if (found === undefined) return null;
+    if ([known?.rules, wanted.rules].includes(describeLine(found, this.context))) return wanted.text;
+    const rules = this.#newRules.get(subject);
+    const merged = rules === undefined ? '' : describeLine(found, this.context, rules);
+    return merged === '' ? null : this.#stamped(merged);
   }
 
   #replace(text: string): string | null {
@@ -207,12 +240,12 @@ export class StoredUsers {
 }
 
 /** New subjects go to the end. */
-function withChanges(lines: readonly string[], changes: Changes): string[] {
-  const added = new Map(changes);
+function withChanges(lines: readonly string[], texts: LineTexts): string[] {
+  const added = new Map(texts);
   const kept = lines.flatMap((line) => {
     const subject = subjectIn(line);
     added.delete(subject);
-    return changes.has(subject) ? (changes.get(subject)?.text ?? []) : line;
+    return texts.has(subject) ? (texts.get(subject) ?? []) : line;
   });
-  return [...kept, ...[...added.values()].flatMap((line) => line?.text ?? [])];
+  return [...kept, ...[...added.values()].flatMap((text) => text ?? [])];
 }

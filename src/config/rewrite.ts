@@ -45,8 +45,8 @@ export interface RewriteOptions {
   omitsPassword?(): boolean;
   /** Writes parameters at their default too. */
   force?: boolean;
-  /** Leaves the lines of parameters as they are, except that of `requirepass`. */
-  onlyAcl?: boolean;
+  /** Leaves the lines of all other parameters as they are. */
+  only?: readonly string[];
 }
 
 class Lines {
@@ -166,7 +166,7 @@ function rewriteProtection(config: Config, lines: Lines, list: readonly Rewritte
 
 function rewriteAll(config: Config, lines: Lines, options: RewriteOptions): void {
   const { setByModules } = lines;
-  for (const parameter of options.onlyAcl ? [findParameter('requirepass')!] : parameters) {
+  for (const parameter of options.only?.map((name) => findParameter(name)!) ?? parameters) {
     if (parameter.name === 'requirepass' && options.omitsPassword?.()) {
       // An included file may have it too.
       lines.dropBeforeIncludes(parameter.name);

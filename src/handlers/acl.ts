@@ -142,7 +142,7 @@ export function aclLoad(call: CommandCall): Reply | Promise<Reply> {
 
 export function aclSave({ server }: CommandCall): Reply {
   if (server.config.str('aclfile') === '') return NO_FILE;
-  if (server.acl.save()) return OK;
+  if (server.users.save()) return OK;
   return new ErrorReply(
     'ERR There was an error trying to save the ACLs. Please check the server logs for more information',
   );

@@ -54,7 +54,7 @@ export function configRewriteCommand({ server }: CommandCall): Reply {
   const reply = configRewrite(config, acl.configLines);
   if (reply === OK) {
     acl.configRewritten();
-    server.users.autosave();
+    server.users.configurationStored();
   }
   return reply;
 }

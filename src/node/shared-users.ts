@@ -12,6 +12,7 @@ import type { UserLines } from '../controller/metadata/state.js';
 import { USERS_CHANGED } from '../controller/metadata/user-rules.js';
 import type { UsersController, UsersHost } from '../controller/node/users/users-host.js';
 import { hasOwnBusPassword } from './bus-keys.js';
+import { LOGIN_PARAMETERS, StoredLogin } from './stored-login.js';
 
 const RESERVED = `The user name ${NODE_USER} is reserved while shared-users is on`;
 const PROTECTED =
@@ -48,6 +49,7 @@ export class SharedUsers implements UsersHost {
   readonly #deps: SharedUsersDependencies;
   /** The users that the files and arguments gave at the start. */
   readonly #configured: UserLines;
+  readonly #storedLogin: StoredLogin;
   #controller: UsersController | null = null;
   #shared: UserLines | null = null;
   /** This node has left a controller that shares its users, and follows none. */
@@ -64,9 +66,9 @@ export class SharedUsers implements UsersHost {
     const { acl, config } = deps;
     this.#deps = deps;
     this.#configured = acl.fileLines();
+    this.#storedLogin = new StoredLogin(deps);
     this.#checkSettings();
     this.#updateLogin();
-    this.autosave();
     // A newcomer with `replicaof` is an ordinary replica until it joins.
     if (config.str('failover-group') !== '' && config.value('replicaof') === null) this.#lock();
     config.onApply(['shared-users', 'cluster-bus-password', 'durable-replication'], () => this.#conflict);
@@ -74,6 +76,7 @@ export class SharedUsers implements UsersHost {
       if (names.includes('shared-users') || names.includes('cluster-bus-password')) this.#updateLogin();
       if (names.includes('requirepass')) acl.followPassword(this.#shared !== null);
       if (names.includes('acl-autosave')) this.autosave();
+      if (LOGIN_PARAMETERS.some((name) => names.includes(name))) this.autosaveBeforeReplies();
       if (!config.bool('shared-users')) acl.setLocked(false);
     });
   }
@@ -153,9 +156,25 @@ export class SharedUsers implements UsersHost {
     });
   }
 
+  /**
+   * Call it when the configuration is what the next start would have: after CONFIG REWRITE, and once the server listens. A start
+   * that fails before that must not change the ACL file, which may be that of a running server.
+   */
+  configurationStored(): void {
+    this.#storedLogin.record();
+    this.autosave();
+  }
+
   /** The controller's file has the shared users. */
   autosave(): void {
-    if (!this.isInUse) this.#deps.acl.autosave();
+    if (!this.isInUse && this.#deps.acl.autosave()) this.#storedLogin.followAclFile();
+  }
+
+  /** ACL SAVE. Returns false on failure, and logs the reason. */
+  save(): boolean {
+    const isSaved = this.#deps.acl.save();
+    if (isSaved && this.#shared === null) this.#storedLogin.followAclFile();
+    return isSaved;
   }
 
   /** A pipeline of changes writes the file once. */
@@ -260,9 +279,9 @@ export class SharedUsers implements UsersHost {
   /** Writes the users where the next start reads them. Returns why that failed, or null. */
   #store(): string | null {
     const { acl, config } = this.#deps;
-    if (config.str('aclfile') !== '') return acl.save() ? null : 'ACL SAVE has failed';
+    if (config.str('aclfile') !== '') return this.save() ? null : 'ACL SAVE has failed';
     if (config.file !== null)
-      return rewriteConfig(config, { ...acl.configLines, ...acl.lines, onlyAcl: true });
+      return rewriteConfig(config, { ...acl.configLines, ...acl.lines, only: ['requirepass'] });
     return this.lines().join('\n') === this.#configured.join('\n') ? null : 'there is no configuration file';
   }
 

@@ -299,6 +299,7 @@ export class Server implements ServerContext {
       if (!this.ended) this.native.aof.setLoading(false, 0);
     }
     if (this.ended) return;
+    this.users.configurationStored();
     config.logNotApplicable();
     log.notice('Server initialized');
     const chosen = skipLoad ? null : chooseFile(this, this.#directory);

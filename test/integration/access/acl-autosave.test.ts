@@ -2,8 +2,9 @@
 import { lstatSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { fromUtf8 } from '../../../src/base/bytes.js';
 import { startKvasir } from '../../support/kvasir.js';
-import { temporaryDirectory } from '../../support/tool-process.js';
+import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
 
 const USERS = 'user former on >pw ~* +@read\nuser shop on >leaked ~* +@read\n';
 const STAMPED = readFileSync(new URL('../../fixtures/release-0.10.0/stamped.acl', import.meta.url), 'latin1');
@@ -67,23 +68,53 @@ test('only the lines of changed users are replaced, whatever else was edited', a
   expect(server.log).not.toContain('A restart will undo');
 });
 
-test("an edit of a user's own line stays until ACL SAVE, but does not keep a deleted user", async () => {
+test("a command applies to an edit of the user's own line that was not loaded, so both last", async () => {
+  const { server, aclfile, run, text, loginsAfterCrash } = await start(USERS);
+  writeFileSync(aclfile, 'user former on >edited\nuser shop on >leaked >edited ~* +@read +del\n');
+  await run('ACL SETUSER shop <leaked >fresh', 'ACL DELUSER former');
+  await run('ACL SETUSER shop -get');
+  expect(text()).toMatch(/^user shop on .* \+@read \+del -get\n$/);
+  expect(server.log).not.toContain('A restart will undo');
+  const logins = await loginsAfterCrash('former edited', 'shop leaked', 'shop edited', 'shop fresh');
+  expect(logins).toEqual(['shop edited', 'shop fresh']);
+});
+
+test.each([
+  ['removed', ''],
+  ['invalid', 'user shop on +nothing\n'],
+])('a line that an edit has %s stays so until ACL SAVE', async (_, edited) => {
   const { server, aclfile, run, text } = await start(USERS);
-  writeFileSync(aclfile, 'user former on >edited\nuser shop on >edited\n');
-  await run('ACL SETUSER shop +set', 'ACL DELUSER former');
+  writeFileSync(aclfile, edited);
+  await run('ACL SETUSER shop +set');
   await server.logged(
     /A restart will undo the change of users.*For user shop, the file has an edit that was not loaded/,
   );
-  expect(text()).toBe('user shop on >edited\n');
-  await run('ACL SAVE', 'ACL DELUSER shop');
+  expect(text()).toBe(edited);
+  await run('ACL SAVE', 'ACL DELUSER shop former');
   expect(text()).toMatch(/^user default [^\n]*\n$/);
 });
 
-test('the file keeps a role that a line which was not loaded needs', async () => {
-  const { server, aclfile, run, loginsAfterCrash } = await start('role reader +get\n');
-  writeFileSync(aclfile, 'role reader +get\nuser added on >pw role=reader\n');
+test('a deleted user loses a line that was never loaded, also if the user is created again', async () => {
+  const { aclfile, run, loginsAfterCrash } = await start('');
+  writeFileSync(aclfile, 'user a on >pw\nuser b on >pw\nuser c on >pw\n');
+  await run('ACL SETUSER a on >pw +ping');
+  await run('ACL SETUSER b', 'ACL SETUSER c', 'ACL DELUSER a b c', 'ACL SETUSER c on >fresh');
+  expect(await loginsAfterCrash('a pw', 'b pw', 'c pw', 'c fresh')).toEqual(['c fresh']);
+});
+
+test('the file keeps a role that a line which was not loaded needs, and gets the other changes', async () => {
+  const { server, aclfile, run, loginsAfterCrash } = await start(`role reader +get\n${USERS}`);
+  writeFileSync(aclfile, `role reader +get\n${USERS}user added on >pw role=reader\n`);
   await run('ACL DELROLE reader');
-  await server.logged(/A restart will undo the change of users.*The roles have an edit/);
+  await server.logged(/A restart will undo the change of users.*For role reader, the file has an edit/);
+  await run('ACL DELUSER former');
+  expect(await loginsAfterCrash('added pw', 'former pw')).toEqual(['added pw']);
+});
+
+test('a role that an edit has removed returns with a user that holds it', async () => {
+  const { aclfile, run, loginsAfterCrash } = await start('role reader +get\n');
+  writeFileSync(aclfile, '');
+  await run('ACL SETUSER added on >pw role=reader');
   expect(await loginsAfterCrash('added pw')).toEqual(['added pw']);
 });
 
@@ -272,4 +303,48 @@ test('a client that deletes its own user gets the reply', async () => {
   const { run, text } = await start('user me on >pw +@all\n');
   await run('AUTH me pw', 'ACL DELUSER me');
   expect(text()).toBe('');
+});
+
+test.each([
+  ['off nopass ~* &* +@all', '', 'on'],
+  ['on nopass -@all +ping', '', '~* +@all'],
+  ['off >leaked ~* &* +@all', 'requirepass leaked', 'on'],
+])(
+  'the login of `%s` gains no rights that were meant for CONFIG SET requirepass',
+  async (rules, settings, granted) => {
+    const { server, run, text, loginsAfterCrash } = await start(
+      `user default ${rules}\nuser admin on >pw +@all\n`,
+      settings,
+    );
+    const before = text();
+    await run('AUTH admin pw', 'CONFIG SET requirepass secret', `ACL SETUSER default ${granted}`);
+    await server.logged(/does not store this change of the default user/);
+    expect(text()).toBe(before);
+    await run('AUTH admin pw', 'CONFIG REWRITE');
+    expect(await loginsAfterCrash('default leaked', 'default secret')).toEqual(['default secret']);
+    await run('AUTH secret', 'SET a 1');
+  },
+);
+
+test('the stamp keeps the last byte of a line, which may be that of a no-break space', async () => {
+  const { loginsAfterCrash } = await start('user default on ~* &* +@all >voilà \r\n', 'requirepass voilà');
+  const password = fromUtf8('voilà');
+  expect(await loginsAfterCrash(password)).toEqual([password]);
+});
+
+test.each(['nopass', 'NOPASS'])('the stamp does not undo a %s before it', async (rule) => {
+  const { aclfile, run, text, loginsAfterCrash } = await start('user default on >pw ~* &* +@all\n');
+  await run('AUTH pw', 'ACL SAVE');
+  writeFileSync(aclfile, text().replace(/#\w+/, rule));
+  expect(await loginsAfterCrash('default any')).toEqual(['default any']);
+});
+
+test("a start that fails leaves the running server's file as it is", async () => {
+  const { server, config, run, text } = await start('', 'requirepass old');
+  await run('AUTH old', 'ACL SETUSER default >second');
+  const before = text();
+  const options = ['--port', `${server.port}`, '--bind', '127.0.0.1', '--dir', temporaryDirectory()];
+  const second = new ToolProcess([...KVASIR, 'server', config, ...options, '--requirepass', 'other']);
+  expect((await second.exited).stdout).toContain('Address already in use');
+  expect(text()).toBe(before);
 });

@@ -241,30 +241,3 @@ test('CONFIG REWRITE keeps a new password in force against an old argument', asy
   expect(await node.send('AUTH', 'old')).not.toBe('OK');
   expect(await node.send('CONFIG', 'GET', 'primaryauth')).toEqual(['primaryauth', 'new']);
 });
-
-test.each([
-  ['PING', 'old'],
-  ['CONFIG REWRITE', 'new'],
-])('a group with ACL files comes back after CONFIG SET requirepass and %s', async (command, password) => {
-  const nodes = await groupNodes(2);
-  const startAll = async () => {
-    await Promise.all(nodes.map((node) => node.start(groupOptions(nodes, '--requirepass', 'old'))));
-    await settled(nodes);
-  };
-  for (const node of nodes) {
-    Object.assign(node, { config: join(node.directory, 'kvasir.conf'), password: 'old' });
-    writeFileSync(node.config!, 'aclfile users.acl\nappendonly yes\n');
-    writeFileSync(join(node.directory, 'users.acl'), '');
-  }
-  await startAll();
-  for (const node of nodes) {
-    const replies = await (await node.connect()).pipeline([
-      ['CONFIG', 'SET', 'requirepass', 'new'],
-      command.split(' '),
-    ]);
-    expect(replies.filter((reply) => typeof reply !== 'string')).toEqual([]);
-    node.password = password;
-  }
-  await Promise.all(nodes.map((node) => node.kill('SIGTERM')));
-  await startAll();
-});
