@@ -131,15 +131,17 @@ void rename(Call& call, bool only_if_new) {
 void rename_command(Call& call) { rename(call, false); }
 void renamenx_command(Call& call) { rename(call, true); }
 
-// MOVE key db [REPLACE]
-// In a cluster, a key would change its slot. True: an error was replied.
+// In a cluster, a key would change its slot. A file has such commands from the server's time as a standalone
+// one. True: an error was replied.
 bool refuse_other_whole_database(const Call& call, int to) {
   const int from = call.client.db;
-  if (from == to || !(call.ks().has_whole_slot(from) || call.ks().has_whole_slot(to))) return false;
+  if (from == to || call.execution.origin == Origin::kFile) return false;
+  if (!call.ks().has_whole_slot(from) && !call.ks().has_whole_slot(to)) return false;
   call.reply().error("ERR Keys cannot be moved or copied into or out of a whole database in cluster mode");
   return true;
 }
 
+// MOVE key db [REPLACE]
 void move_command(Call& call) {
   const bool replace = call.argc() > 3;
   if (replace && (call.argc() > 4 || !equals_nocase(call.arg(3), "replace"))) return call.syntax_error();
@@ -152,7 +154,7 @@ void move_command(Call& call) {
   const KeyRef k = call.key(1);
   KeyWriter source(ks, from, k);
   if (!source.exists()) return call.reply().integer(0);
-  KeyWriter target(ks, to, k);
+  KeyWriter target(ks, to, KeyRef(k.key, k.hash, ks.slot_of(id, k.key)));
   if (target.exists() && !replace) return call.reply().integer(0);
   if (replace && call.propagating()) {
     // Valkey 9.1 has no MOVE ... REPLACE, so the target's deletion is propagated as a separate command.
@@ -182,7 +184,7 @@ void copy_command(Call& call) {
   if (refuse_other_whole_database(call, id)) return;
   Database& to = ks.db(id);
   const KeyRef source = call.key(1);
-  const KeyRef target = call.key(2);
+  const KeyRef target = ks.ref(to, call.arg(2));
   if (&from == &to && source.key == target.key) return call.reply().error(kSameObject);
   const Entry* e = ks.lookup_read(from, source);
   if (e == nullptr) return call.reply().integer(0);

@@ -1,7 +1,12 @@
 // Databases as a whole: DBSIZE, FLUSHALL, FLUSHDB, SWAPDB; and TIME.
+#include <span>
+#include <string>
+#include <vector>
+
 #include "base/system/clock.h"
 #include "commands/generic/keys.h"
 #include "commands/handlers.h"
+#include "keyspace/key_writer.h"
 #include "state/core.h"
 #include "state/events.h"
 
@@ -50,15 +55,57 @@ void flushall_command(Call& call) {
   if (flush(call, -1) && !call.core.is_loading()) call.core.hooks->emit(FlushallEvent{});
 }
 
+// The caller owns the entries.
+std::vector<Entry*> take_all_keys(Keyspace& ks, Database& db) {
+  std::vector<Entry*> entries;
+  entries.reserve(db.all_keys());
+  std::vector<std::string> names;
+  for (int slot = db.next_with_dicts(0); slot < Database::kSlots; slot = db.next_with_dicts(slot + 1)) {
+    for (uint64_t cursor = 0; db.slot(slot) != nullptr && !db.slot(slot)->keys.empty(); names.clear()) {
+      cursor = db.slot(slot)->keys.scan(cursor, [&](const Entry* e) { names.push_back(e->key().str()); });
+      for (const std::string& name : names) {
+        KeyWriter key(ks, db, ks.ref(db, name), Lookup::kRaw);
+        if (!key.exists()) continue;
+        entries.push_back(key.take());
+        key.changed_uncounted();
+      }
+    }
+  }
+  return entries;
+}
+
+void add_keys(Keyspace& ks, Database& db, std::span<Entry* const> entries) {
+  for (Entry* const e : entries) {
+    const std::string name = e->key().str();
+    KeyWriter key(ks, db, ks.ref(db, name), Lookup::kRaw);
+    key.set(e);
+    key.changed_uncounted();
+  }
+}
+
+// The keys change their slots, so they move one by one.
+void swap_whole_database(Keyspace& ks, int a, int b) {
+  const std::vector<Entry*> of_a = take_all_keys(ks, ks.db(a)), of_b = take_all_keys(ks, ks.db(b));
+  ks.swap(a, b);
+  add_keys(ks, ks.db(b), of_a);
+  add_keys(ks, ks.db(a), of_b);
+}
+
 void swapdb_command(Call& call) {
-  if (call.ks().clustered()) return call.reply().error("ERR SWAPDB is not allowed in cluster mode");
+  // A file has this command from the server's time as a standalone one.
+  if (call.ks().clustered() && call.execution.origin != Origin::kFile)
+    return call.reply().error("ERR SWAPDB is not allowed in cluster mode");
   int a;
   int b;
   if (!parse_int(call, 1, &a, "ERR invalid first DB index")) return;
   if (!parse_int(call, 2, &b, "ERR invalid second DB index")) return;
   const int n = call.ks().databases();
   if (a < 0 || a >= n || b < 0 || b >= n) return call.reply().error(kDatabaseOutOfRange);
-  call.ks().swap(a, b);
+  if (call.ks().has_whole_slot(a) || call.ks().has_whole_slot(b)) {
+    swap_whole_database(call.ks(), a, b);
+  } else {
+    call.ks().swap(a, b);
+  }
   call.reply().ok();
 }
 
