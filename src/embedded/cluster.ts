@@ -11,6 +11,7 @@ import { sleep } from '../base/timers.js';
 import { asRedirection } from '../base/whole-databases.js';
 import { votersFor } from '../client/cluster/controller.js';
 import { parseDurableState } from '../client/cluster/durable.js';
+import { SharedSelection } from './calls/shared-selection.js';
 import { closedError } from './errors.js';
 import { checkOptions, FILE_OPTIONS, invalidArgument } from './options.js';
 import { EmbeddedServer } from './server.js';
@@ -33,6 +34,7 @@ const RESERVED_OPTIONS: readonly string[] = [
   ...FILE_OPTIONS,
   'port',
   'tls-port',
+  'database-tls-ports',
   'cluster-port',
   'unixsocket',
   'bind',
@@ -58,6 +60,7 @@ export class EmbeddedCluster {
   /** The one clock of all nodes. */
   readonly clock: Clock;
   readonly faults: Faults;
+  readonly #selection = new SharedSelection();
 
   constructor(servers: readonly EmbeddedServer[]) {
     this.servers = servers;
@@ -78,7 +81,7 @@ export class EmbeddedCluster {
     let server = this.servers.find((one) => one.address !== undefined && answers(one));
     for (let redirects = 0; server !== undefined; redirects++) {
       try {
-        return await server.call<Reply>(command, ...args);
+        return await this.#selection.call<Reply>(server, command, args);
       } catch (error) {
         const message = error instanceof ReplyError ? asRedirection(error.message) : '';
         if (!message.startsWith('MOVED ') || redirects === MAX_REDIRECTS) throw error;

@@ -3,6 +3,7 @@
 import { parseInfo } from '../base/info-text.js';
 import type { CommandReply } from '../base/reply-reader.js';
 import { type GroupState, isComplete, parseGroup } from '../client/cluster/group.js';
+import { SharedSelection } from './calls/shared-selection.js';
 import { STORE_CALL } from './calls/store.js';
 import { closedError } from './errors.js';
 import { checkOptions, FILE_OPTIONS, invalidArgument } from './options.js';
@@ -18,7 +19,16 @@ const MAX_NODES = 16;
 /** Options that cannot have the same value on every node, or that createGroup() decides. */
 const RESERVED_OPTIONS: readonly string[] = [
   ...FILE_OPTIONS,
-  ...['port', 'tls-port', 'cluster-port', 'unixsocket', 'bind', 'cluster-enabled', 'replicaof'],
+  ...[
+    'port',
+    'tls-port',
+    'database-tls-ports',
+    'cluster-port',
+    'unixsocket',
+    'bind',
+    'cluster-enabled',
+    'replicaof',
+  ],
   ...['failover-group', 'failover-peers', 'failover-witness', 'failover-tls-port', 'failover-sentinel-port'],
 ];
 
@@ -44,6 +54,7 @@ export class EmbeddedGroup {
   /** The one clock of all nodes. */
   readonly clock: Clock;
   readonly faults: Faults;
+  readonly #selection = new SharedSelection();
 
   constructor(
     readonly name: string,
@@ -79,7 +90,7 @@ export class EmbeddedGroup {
 
   /** As EmbeddedServer.call() on the primary. */
   async call<Reply = CommandReply>(command: string, ...args: CommandArgument[]): Promise<Reply> {
-    return (await this.primary()).call<Reply>(command, ...args);
+    return this.#selection.call<Reply>(await this.primary(), command, args);
   }
 
   /** Not public: see StoreHost. */

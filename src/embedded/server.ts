@@ -15,6 +15,7 @@ import { FOREIGN_RUNTIME } from '../native/load.js';
 import { SocketChannel } from './calls/channels.js';
 import { LocalClient } from './calls/client.js';
 import { checkCommand, encodeCommand, encodeTransaction, toWord, toWords } from './calls/requests.js';
+import { SELECTED_DATABASE } from './calls/shared-selection.js';
 import { STORE_CALL } from './calls/store.js';
 import type { Callers } from './calls/synchronous.js';
 import { closedError } from './errors.js';
@@ -261,6 +262,11 @@ export class EmbeddedServer extends EventEmitter<{
   /** Not public: see StoreHost. */
   [STORE_CALL](command: string, args: CommandArgument[]): Promise<unknown> {
     return this.#call('store', command, args, false);
+  }
+
+  /** Not public: see SharedSelection. */
+  [SELECTED_DATABASE](): string {
+    return this.#run?.clients.call?.database.index ?? '0';
   }
 
   #call(owner: ClientOwner, command: string, args: unknown[], asBuffers: boolean): Promise<unknown> {
