@@ -147,7 +147,7 @@ export function migrationWorld(deps: MigrationDependencies): MigrationWorld {
     admitImport: (client, slots, bytes) => native.migration.admitImport(client, slots, bytes),
     hide: (slots, hidden) => native.cluster.setHidden(slots, hidden),
     refuseFlushes: (slots) => native.cluster.acceptImport(slots),
-    countKeys: (slot) => native.cluster.countKeys(slot),
+    occupiedSlots: (ranges) => native.cluster.slotsWithKeys(ranges.flat()),
     deleteKeys: (slots) => {
       if (slots.length > 0) native.cluster.sweep(slots);
       else setImmediate(deps.boundary.wrap('a slot migration', 'stop', swept));

@@ -96,6 +96,15 @@ export class ClientPorts {
     this.close();
   }
 
+  /** For a witness that leaves its group. Its empty databases would take the applications' writes. */
+  removeDatabasePorts(): void {
+    const { config, native } = this.deps;
+    for (const kind of ['database', 'database-tls'] as const) {
+      config.assign(`${kind}-ports`, '');
+      native.reactor.closeListeners(kind);
+    }
+  }
+
   rebind(): void {
     for (const port of [...this.#failoverPorts, this.#sentinel]) port?.rebind();
   }

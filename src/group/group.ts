@@ -227,6 +227,7 @@ export class Group implements ShardNode {
   release(): void {
     const { config, log } = this.#deps;
     log.notice(`Left group ${this.#settings.name}. Remove the failover-* parameters before the next start.`);
+    if (this.#settings.isWitness) this.#ports.removeDatabasePorts();
     this.#enter('left');
     this.#files.controller.remove();
     this.#keys.close();

@@ -7,6 +7,7 @@ import { monotonicMs } from '../base/clock.js';
 import type { Log } from '../base/log.js';
 import { ErrorReply, OK, Raw, type Reply } from '../base/reply.js';
 import { ReplyError } from '../base/reply-reader.js';
+import { slotOfWholeDatabase } from '../base/whole-databases.js';
 import { NodeError } from '../client/errors.js';
 import type { ClusterNode } from '../cluster/view/node.js';
 import { isWhole } from '../config/databases.js';
@@ -98,9 +99,12 @@ export class ClusterSearch {
    */
   forgetDefinitions(): Promise<unknown> | null {
     const { boundary, config, log, native } = this.#deps;
-    const databases = Array.from({ length: config.int('cluster-databases') }, (_, db) => db).filter(
+    const indexed = Array.from({ length: config.int('cluster-databases') }, (_, db) => db).filter(
       (db) => native.cluster.indexVersion(db) !== NO_VERSION,
     );
+    // The indexes of a whole database go with its slot.
+    native.cluster.sweep(indexed.filter((db) => isWhole(config, db)).map(slotOfWholeDatabase));
+    const databases = indexed.filter((db) => !isWhole(config, db));
     const forget = (db: number) =>
       this.#definitions(db)
         .forget()

@@ -229,7 +229,7 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; accept
     admitImport: () => {},
     hide: (slots, hidden) => data.hide(slots, hidden),
     refuseFlushes: () => {},
-    countKeys: (slot) => data.keyspace.count(slot),
+    occupiedSlots: (ranges) => slotsIn(ranges).filter((slot) => data.keyspace.count(slot) > 0),
     deleteKeys: (slots) => data.sweep(slots),
     finishSweeps: () => data.finishSweeps(),
     propagateCommand: () => {

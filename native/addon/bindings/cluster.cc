@@ -6,6 +6,7 @@
 #include "base/system/clock.h"
 #include "engine/cluster/group.h"
 #include "engine/cluster/redirect.h"
+#include "engine/cluster/slot_databases.h"
 #include "generated.h"
 #include "search/commands/abandonment.h"
 #include "search/index/definitions.h"
@@ -112,7 +113,7 @@ void ClusterBinding::set_hidden(const std::vector<int>& slots, bool hidden) {
   // Keys left over from when this node last owned the slots must not mix with the imported ones.
   if (hidden) engine.sweeper.finish([&](int slot) { return std::ranges::find(slots, slot) != slots.end(); });
   for (const int slot : slots) {
-    for (int i = 0; i < core.keyspace.databases(); i++) core.keyspace.db(i).hide(slot, hidden);
+    hide_slot(core.keyspace, slot, hidden);
     core.accepted_slots.reset(static_cast<size_t>(slot));
   }
 }

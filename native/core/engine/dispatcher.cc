@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/math/numbers.h"
 #include "base/system/clock.h"
 #include "commands/json_marks.h"
 #include "engine/admission.h"
@@ -26,6 +25,7 @@
 #include "engine/waits.h"
 #include "state/core.h"
 #include "state/events.h"
+#include "state/requests/selected_database.h"
 
 namespace kvasir {
 
@@ -48,12 +48,23 @@ bool has_console_name(const Client& c) {
   return c.name == "kvasir-http" || (c.flags.http_service && c.name.empty());
 }
 
-// Whether a command was not its database's own work: it has brought a key of a moving slot, or the console or
+// Whether the command is of a kind that moves a slot key by key, while this shard takes part in such a move.
+bool is_step_of_key_move(const Call& call, const Pending& p) {
+  const ClusterMap& map = call.core.cluster;
+  if (map.state().migrating.empty() && map.state().importing.empty()) return false;
+  const Command& command = call.command;
+  // MIGRATE is replicated as a DEL.
+  if (call.execution.origin == Origin::kPrimary && command.fullname == "del") return map.migrating(p.slot);
+  return (command.flags & kCmdAsking) != 0 || command.has(Trait::kMovesKeys) ||
+         command.db_args == DbArgs::kSelect || command.fullname == "cluster|getkeysinslot";
+}
+
+// Whether a command was not its database's own work: it has moved a key of a slot, or the console or
 // a scrape has read with it. RESET removes the console's name, and HELLO sets it. A client that has merely
 // taken the name must not be able to hide its reads of values.
 bool is_foreign_to_database(const Call& call, const Pending& p, bool had_console_name) {
   const Origin origin = call.execution.origin;
-  if (origin == Origin::kSlotImport) return true;
+  if (origin == Origin::kSlotImport || is_step_of_key_move(call, p)) return true;
   Keyspace& ks = call.core.keyspace;
   if (origin == Origin::kPrimary)
     return ks.clustered() && p.hash != 0 && ks.db(call.client.db).hidden(p.slot);
@@ -140,13 +151,14 @@ inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p
       (cmd.flags & (kCmdReadonly | kCmdSkipMonitor)) == kCmdReadonly) [[unlikely]] {
     core.tracking.remember(execution.client, c.db, cmd, call.argv);
   }
-  if (!kPlain && is_foreign_to_database(call, p, had_console_name) && c.blocked == Blocked::kNo)
-      [[unlikely]] {
-    // The database is credited with the growth of the server's totals later, which cancels this.
+  if (!kPlain && is_foreign_to_database(call, p, had_console_name)) [[unlikely]] {
+    // The database is credited with the growth of the server's totals later, which cancels this. A command
+    // that blocks has only done its lookups so far.
     DatabaseCounters& counters = core.database_stats.of(db);
-    counters.commands--;
+    const bool is_done = c.blocked == Blocked::kNo;
+    if (is_done) counters.commands--;
     if (execution.depth == 0) {
-      counters.ns -= ns;
+      if (is_done) counters.ns -= ns;
       counters.hits -= ks.stats.hits - hits;
       counters.misses -= ks.stats.misses - misses;
     }
@@ -328,9 +340,7 @@ void Dispatcher::run_nested(Client& c, Pending& p) {
 
 void Dispatcher::queue(Client& c, Pending& p) {
   Transaction& t = *c.transaction;
-  if (int64_t db = 0; p.command->db_args == DbArgs::kSelect && parse_i64(p.request.argv[1], &db)) {
-    if (db >= 0 && db < core_.keyspace.databases()) t.db = static_cast<int>(db);
-  }
+  t.db = database_after(core_.keyspace, t.db, *p.command, p.args());
   // A transaction that is bound to fail keeps no commands.
   if (!t.refused && !(c.watching != nullptr && c.watching->changed)) {
     if (t.queue.empty()) t.queue.reserve(Transaction::kUsualSize);

@@ -144,8 +144,11 @@ export class ControllerCommands implements TopologyCommands {
     const { view, world, databases } = this.host;
     // Our state may be ahead of our primary's log, or behind it.
     if (fromPrimary) return null;
-    const opens = order.action === 'migrating' || order.action === 'importing';
-    const db = opens && databases ? wholeDatabaseIn(databases, slot) : null;
+    const owner = view.table.owner(slot);
+    // NODE would leave the database behind. It may still confirm the owner, or fill an unassigned slot.
+    const moves =
+      order.action === 'node' ? owner !== null && owner.id !== order.id : order.action !== 'stable';
+    const db = moves && databases ? wholeDatabaseIn(databases, slot) : null;
     if (db !== null)
       return `Slot ${slot} has the whole database ${db}, which cannot move key by key. Use CLUSTER MIGRATESLOTS`;
     return checkOpenSlot(view, slot, order, world.keysInSlot(slot) > 0) ?? this.#refuseUnlessLeading();

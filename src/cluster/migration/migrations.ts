@@ -1,7 +1,7 @@
 /** All slot migrations of a node, newest first. Handles their commands, protocol messages, and server events. */
 
 import { asciiLower, cString } from '../../base/bytes.js';
-import { intersect, type SlotRange, type Slots, slotsIn, union } from '../../base/slots.js';
+import { intersect, type SlotRange, type Slots, union } from '../../base/slots.js';
 import type { LinkStatus } from '../../native/events.js';
 import type { SlotImportRecord } from '../../native/rdb.js';
 import { type Answer, SYNTAX, wrongClientError } from './answers.js';
@@ -66,8 +66,8 @@ export class Migrations {
 
   /** These keys are hidden, but become the only copy if the controller completes the move. */
   get hasImportedKeys(): boolean {
-    const hasKeys = (slot: number) => this.#world.countKeys(slot) > 0;
-    return this.#jobs.some((job) => job instanceof ImportJob && job.inProgress && job.slots.some(hasKeys));
+    const hasKeys = ({ ranges }: Job) => this.#world.occupiedSlots(ranges).length > 0;
+    return this.#jobs.some((job) => job instanceof ImportJob && job.inProgress && hasKeys(job));
   }
 
   get importedSlots(): Slots {
@@ -232,7 +232,7 @@ export class Migrations {
     if (source !== null && source !== slots.owner) {
       return 'Target node does not agree about current slot ownership';
     }
-    const occupied = tracking ? undefined : this.#findOccupied(slotsIn(slots.ranges));
+    const occupied = tracking ? undefined : this.#findOccupied(slots.ranges);
     if (occupied !== undefined) {
       return `Target node already has keys in slot ${occupied}. Move them, or delete them there with CLUSTER FLUSHSLOT`;
     }
@@ -254,13 +254,13 @@ export class Migrations {
    * Finds a slot that already has keys which are not being deleted, for example from an abandoned key-by-key
    * migration. An import would merge its values into those keys, which may be the only copy.
    */
-  #findOccupied(slots: readonly number[]): number | undefined {
+  #findOccupied(ranges: readonly SlotRange[]): number | undefined {
     const world = this.#world;
-    const withKeys = slots.filter((slot) => world.countKeys(slot) > 0);
+    const withKeys = world.occupiedSlots(ranges);
     if (withKeys.length === 0) return undefined;
     world.hide(withKeys, true);
     world.hide(withKeys, false);
-    return withKeys.find((slot) => world.countKeys(slot) > 0);
+    return world.occupiedSlots(ranges)[0];
   }
 
   /** FINISH, from our primary or a file. */

@@ -169,8 +169,8 @@ export interface MigrationWorld extends MigrationBus {
   hide(slots: readonly number[], hidden: boolean): void;
   /** Refuses flushes of these hidden slots until they are revealed. */
   refuseFlushes(slots: readonly number[]): void;
-  /** In all databases, hidden or not. */
-  countKeys(slot: number): number;
+  /** Those with keys in any database, hidden or not, or with the indexes of a whole database. */
+  occupiedSlots(ranges: readonly SlotRange[]): number[];
   /** Deletes the keys of slots that we do not own, and calls `swept` when the last one is gone. */
   deleteKeys(slots: readonly number[]): void;
   /** Completes all pending deletions at once. */

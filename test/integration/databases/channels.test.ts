@@ -81,6 +81,18 @@ test('a subscriber cannot change into or out of a whole database', async () => {
   expect(await say(whole, 'SELECT 7', 'PUBLISH news 1')).toEqual(['OK', 0]);
 });
 
+test('after a refused SELECT, a transaction runs nothing in the wrong database', async () => {
+  const { server } = await startWithPorts();
+  const client = await subscribe(await inDatabase(server, 0), 'SUBSCRIBE news');
+  const replies = await say(client, 'SET a 1', 'MULTI', 'SELECT 7', 'FLUSHDB', 'SELECT 0', 'INCR a', 'EXEC');
+  expect(replies.at(-1)).toMatchObject([
+    { message: expect.stringContaining('A subscriber cannot change') },
+    { message: 'ERR The command was queued for database 7, but the connection is in database 0' },
+    'OK',
+    2,
+  ]);
+});
+
 test("channel commands need the right to the selected database, except to follow Sentinel's", async () => {
   const { server } = await startWithPorts();
   const admin = await server.connect();

@@ -1,10 +1,12 @@
 /** The counters of a database have only its own clients' work. */
 import { expect, test } from 'vitest';
+import type { Member } from '../../support/cluster.js';
 import { clientInDatabase, dbstats } from '../../support/dbstats.js';
 import { httpClient } from '../../support/http.js';
 import { freePort } from '../../support/kvasir.js';
 import { run, startServer } from '../../support/moving.js';
-import { createCluster, route } from '../../support/tool-cluster.js';
+import { addressOf, createCluster, route, tool } from '../../support/tool-cluster.js';
+import { temporaryDirectory } from '../../support/tool-process.js';
 
 test("the console's reads do not count, unlike its writes and typed commands", async () => {
   const { port, api, get } = httpClient(await freePort());
@@ -50,4 +52,25 @@ test('the keys of a moving slot do not count on the target or on its replica', a
   await expect.poll(() => dbstats(replica.client, 1)).toMatchObject({ keys: 500 });
   // A primary's own commands, such as PING, still count.
   expect((await dbstats(replica.client, 1)).commands).toBeLessThan(50);
+});
+
+test('a key-by-key move counts on no node', async () => {
+  const nodes = await createCluster(2, 1, '--cluster-databases', '2', '--repl-diskless-sync-delay', '0');
+  const [source, target] = nodes as [Member, Member];
+  await route(
+    [source, target],
+    Array.from({ length: 500 }, (_, i) => ['SET', `{3560}${i}`, i]),
+    1,
+  );
+  const rows = () => Promise.all(nodes.map(({ client }) => dbstats(client, 1)));
+  const holders = async () => (await rows()).filter(({ keys }) => keys === 500).length;
+  await expect.poll(holders).toBe(2);
+  const before = await rows();
+  const move = ['--from', source.id, '--to', target.id, '--slots', 1, '--legacy', '--yes'];
+  await tool(0, 'reshard', addressOf(source), ...move, '--plan-file', `${temporaryDirectory()}/plan`);
+  expect(await dbstats(target.client, 1)).toMatchObject({ keys: 500 });
+  await expect.poll(holders).toBe(2);
+  // The move has 50 batches. The tool's survey and a primary's PING still count.
+  for (const [i, { commands, hits }] of (await rows()).entries())
+    expect(commands + hits - before[i]!.commands - before[i]!.hits).toBeLessThan(25);
 });

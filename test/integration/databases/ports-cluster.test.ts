@@ -185,4 +185,5 @@ test('createCluster() gives the ports to its first node', async () => {
     const client = await connectTo(Number(new URL(cluster.databaseUrl(db)).port));
     expect(await say(client, 'MSET a 1 b 2', 'DBSIZE')).toEqual(['OK', 2]);
   }
+  await expect(createEmbeddedCluster({ 'database-tls-ports': '1 0' })).rejects.toThrow('chooses addresses');
 });

@@ -1,8 +1,11 @@
 /** Starts that change which databases are whole, and growing a server or a group into a cluster. */
 import { expect, onTestFinished, test } from 'vitest';
 import { type Member, memberOptions } from '../../support/cluster.js';
-import { startGroup } from '../../support/group.js';
+import { say } from '../../support/database-ports.js';
+import { groupNodes, startGroup } from '../../support/group.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
+import { infoField } from '../../support/replication.js';
+import { RespError } from '../../support/resp-client.js';
 import { addressOf, startNode, tool } from '../../support/tool-cluster.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 import { DURABLE, inDatabase, wholeOptions } from '../../support/whole-databases.js';
@@ -100,23 +103,97 @@ test('a standalone server grows into a cluster', async () => {
   expect(await tool(1, 'add-node', addressOf(other), seed)).toContain('first-whole-database differs');
 });
 
-test('a server whose AOF has a SWAPDB starts as a node only after a rewrite', async () => {
-  const { start, startServer } = await directory();
-  const before = await startServer();
-  await before.client.pipeline([
-    ['SELECT', 1],
-    ['SET', 'k', 'v'],
-    ['SWAPDB', 1, 2],
-  ]);
-  await before.server.stop();
-  await expect(start(...wholeOptions())).rejects.toThrow('let BGREWRITEAOF finish');
-  const again = await startServer();
-  await again.client.send('BGREWRITEAOF');
-  await again.server.logged(/Background AOF rewrite finished successfully/);
-  await again.server.stop();
-  expect(await (await start(...wholeOptions())).client.send('INFO', 'keyspace')).toMatch(
-    /^# Keyspace\r\ndb2:keys=1/,
-  );
+/** Every kind of step between databases, of which 0 and 1 are not whole. */
+const STEPS_BETWEEN_DATABASES = [
+  ...['MSET a 0 b 0 moved 0', 'SELECT 2', 'SET k old', 'SELECT 3', 'SET k new EX 9999', 'HSET h n 1'],
+  ...['HEXPIRE h 9999 FIELDS 1 n', 'FT.CREATE i SCHEMA n NUMERIC', 'TS.CREATE t LABELS a b'],
+  ...Array.from({ length: 500 }, (_, i) => `SET ${i} ${i}`),
+  ...['SWAPDB 2 3', 'FLUSHDB', 'SWAPDB 0 1', 'SELECT 1', 'MOVE moved 4', 'SWAPDB 1 5', 'SWAPDB 2 2'],
+  ...['SELECT 2', 'COPY h copy DB 1', 'COPY k k DB 6', 'MOVE 7 6', 'SWAPDB 4 0', 'SELECT 7', 'SET last 1'],
+].map((line) => line.split(' '));
+
+test.each(['AOF', 'journal', "group's AOF"])(
+  'a new node replays SWAPDB, MOVE and COPY from a standalone %s',
+  async (file) => {
+    const files = file === 'journal' ? ['--save', '3600 1'] : ['--appendonly', 'yes'];
+    const options = [...files, '--enable-debug-command', 'yes'];
+    const [node] = file === "group's AOF" ? await startGroup(1, ...options) : await groupNodes(1);
+    if (node!.process === null) await node!.start(options);
+    const replies = await (await node!.connect()).pipeline(STEPS_BETWEEN_DATABASES);
+    expect(replies.filter((reply) => reply instanceof RespError)).toEqual([]);
+    const digest = await node!.send('DEBUG', 'DIGEST');
+    expect(digest).toMatch(/^[0-9a-f]{40}$/);
+    if (file === "group's AOF") await expect.poll(() => node!.send('GROUP', 'LEAVE')).toBe('OK');
+    await node!.kill();
+
+    const cluster = ['--cluster-enabled', 'yes', '--cluster-require-full-coverage', 'no'];
+    await node!.start([...options, ...cluster, ...wholeOptions(2)]);
+    expect(await node!.send('DEBUG', 'DIGEST')).toBe(digest);
+    const client = await node!.connect();
+    await expect
+      .poll(() =>
+        say(
+          client,
+          'GET moved',
+          'SELECT 2',
+          'GET k',
+          'FT.SEARCH i * NOCONTENT',
+          'TS.QUERYINDEX a=b',
+          'SELECT 0',
+        ),
+      )
+      .toEqual(['0', 'OK', 'new', [1, 'h'], ['t'], 'OK']);
+    expect(await say(client, 'SWAPDB 2 3')).toEqual(['-ERR SWAPDB is not allowed in cluster mode']);
+  },
+);
+
+test('a node without slots and other nodes may change its whole databases', async () => {
+  const { start } = await directory();
+  for (const options of [[], wholeOptions(2), DURABLE]) await (await start(...options)).server.stop();
+  const node = await start(...wholeOptions(1));
+  await expect.poll(() => node.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 16_383)).toBe('OK');
+  const client = await inDatabase(node, 1);
+  await expect.poll(() => client.send('MSET', 'a', 1, 'b', 2)).toBe('OK');
+  await node.server.stop();
+  await expect(start(...wholeOptions(2))).rejects.toThrow('Start this node with first-whole-database 1.');
+});
+
+test('nothing is logged in a new database until the replicas have it too', async () => {
+  const { start } = await directory();
+  const [old, replica] = [await startNode(...wholeOptions(1, 4)), await start(...wholeOptions(1, 4))];
+  await tool(0, 'create', addressOf(old), addressOf(replica), '--replicas', 1, '--yes');
+  await replica.server.stop();
+  const raised = await start(...wholeOptions(1, 8));
+  const leads = async () => {
+    await raised.client.send('CLUSTER', 'FAILOVER');
+    return raised.client.send('SET', 'k', 'v');
+  };
+  await expect.poll(leads).toBe('OK');
+  const client = await inDatabase(raised, 5);
+  const writes = [
+    'SET k v',
+    'FLUSHDB',
+    'FLUSHALL',
+    'FUNCTION FLUSH',
+    'CLUSTER FLUSHSLOT 1',
+    'CLUSTER SETSLOT 1 STABLE',
+  ];
+  for (const write of writes)
+    expect(await say(client, write), write).toEqual([
+      expect.stringContaining('-CLUSTERDOWN Database 5 is not served'),
+    ]);
+  expect(await say(client, 'SCRIPT FLUSH', 'SELECT 3', 'FLUSHDB', 'WAIT 1 0')).toEqual(['OK', 'OK', 'OK', 1]);
+  expect(old.server.log).not.toContain('CRITICAL');
+});
+
+test('CLUSTER RESET drops the indexes of whole databases', async () => {
+  const node = await startNode(...wholeOptions());
+  await node.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 16_383);
+  const client = await inDatabase(node, 1);
+  await expect.poll(() => client.send('FT.CREATE', 'i', 'SCHEMA', 't', 'TEXT')).toBe('OK');
+  expect(await node.client.send('CLUSTER', 'RESET')).toBe('OK');
+  await expect.poll(() => infoField(node.client, 'search_number_of_indexes', 'search')).toBe('0');
+  expect(node.server.log).not.toContain('Cannot drop');
 });
 
 test('the member of a group starts as a cluster node only after it has left', async () => {

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { slotOfWholeDatabase } from '../../../src/base/whole-databases.js';
 import { createCluster } from '../../../src/index.js';
 import { type Member, startCluster } from '../../support/cluster.js';
+import { say } from '../../support/database-ports.js';
 import type { RespClient } from '../../support/resp-client.js';
 import { inDatabase, ownerError, wholeOptions } from '../../support/whole-databases.js';
 
@@ -111,6 +112,20 @@ test('keys do not cross into or out of a whole database, nor move one by one', a
   expect(await odd.client.send('CLUSTER', 'SETSLOT', slot, 'IMPORTING', even.id)).toMatchObject(
     error(/whole database 8/),
   );
+  for (const node of members) {
+    const assign = (to: Member) => node.client.send('CLUSTER', 'SETSLOT', slot, 'NODE', to.id);
+    expect([await assign(odd), await assign(even)]).toMatchObject([error(/whole database 8/), 'OK']);
+  }
+});
+
+test("a login inside a transaction does not lead its writes into another node's database", async () => {
+  const client = await inDatabase(even, 0);
+  await say(client, 'CONFIG SET acl-select-database yes', 'ACL SETUSER t9 on >secret db=9 ~* +@all');
+  expect((await say(client, 'MULTI', 'AUTH t9 secret', 'SET b 1', 'EXEC')).at(-1)).toMatchObject([
+    'OK',
+    error(/queued for database 0/),
+  ]);
+  expect(await even.client.send('INFO', 'keyspace')).not.toContain('db9');
 });
 
 test('SCAN returns every key, and starts again at the cursor of another server', async () => {
@@ -159,4 +174,12 @@ test('createCluster() takes the setting, and call() finds the owner', async () =
   await cluster.call('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', 0, 0, 'NODE', target);
   await expect.poll(() => cluster.servers[0]!.call('DBSIZE')).toBe(0);
   await expect.poll(() => cluster.call('MGET', 'a', 'b')).toEqual(['1', '2']);
+});
+
+test("a SELECT of the cluster's call() holds on every node", async () => {
+  await using cluster = await createCluster({ shards: 2, 'cluster-databases': 4, 'first-whole-database': 1 });
+  for (const db of [1, 2, 3, 0]) {
+    await cluster.call('SELECT', db);
+    expect([await cluster.call('INCR', 'a'), await cluster.call('INCR', 'b')]).toEqual([1, 1]);
+  }
 });

@@ -157,14 +157,27 @@ test('a replica that stops passes on the last replies, and one that leaves serve
   expect(await say(await through(leaving), 'GET a')).toEqual(['1']);
 });
 
+test('a witness that leaves closes the ports, because it has none of the data', async () => {
+  let count = 0;
+  const { nodes, through } = await start(() => (++count === 3 ? ['--failover-witness', 'yes'] : []));
+  const witness = nodes.find(({ options }) => options.includes('--failover-witness'))!;
+  const client = await through(witness);
+  expect(await client.send('SET', 'a', 1)).toBe('OK');
+  expect(await witness.send('GROUP', 'LEAVE')).toBe('OK');
+  await client.closed();
+  await expect(through(witness)).rejects.toThrow('ECONNREFUSED');
+  expect(await witness.send('CONFIG', 'GET', 'database-ports')).toEqual(['database-ports', '']);
+});
+
 test('createGroup() gives the ports to its first node, which keeps them through a crash', async () => {
   await using group = await createGroup({ 'first-whole-database': 1, 'database-ports': '7 0' });
   const url = group.databaseUrl(7);
   const increment = async () => (await connectTo(Number(new URL(url).port))).send('INCR', 'n');
   expect(await increment()).toBe(1);
   expect(() => group.servers[1]!.databaseUrl(7)).toThrow('has no port');
+  await group.call('SELECT', 7);
   await group.faults.crash(group.servers[0]!);
-  await group.primary();
+  expect(await group.call('GET', 'n')).toBe('1');
   await group.faults.restart(group.servers[0]!);
   expect([group.databaseUrl(7), await increment()]).toEqual([url, 2]);
 });

@@ -1,4 +1,5 @@
 /** Runs the real slot migration jobs on a simulated server, and stands in for the core's slot export. */
+import { slotsIn } from '../../../src/base/slots.js';
 import { HANDOVER_PAUSE } from '../../../src/cluster/gossip/slots/doubtful.js';
 import type { MigrationWorld } from '../../../src/cluster/migration/world.js';
 import type { Change } from './data.js';
@@ -183,7 +184,7 @@ export class SimMigration {
       refuseFlushes: (slots) => {
         server.unflushable = slots;
       },
-      countKeys: (slot) => (server.lists.has(slot) ? 1 : 0),
+      occupiedSlots: (ranges) => slotsIn(ranges).filter((slot) => server.lists.has(slot)),
       deleteKeys: (slots) => server.sweep(slots),
       finishSweeps: () => server.finishSweeps(),
       propagateCommand: () => propagate(this.#running),

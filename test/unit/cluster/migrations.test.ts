@@ -153,7 +153,7 @@ class Node {
         applyPrimaryClaim: (slots, epoch) => done.push(`primary took ${slotsIn(slots).join()} ${epoch}`),
         take: (slots) => mockCluster.own(slotsIn(slots), this.name),
       },
-      countKeys: () => 0,
+      occupiedSlots: () => [],
       sameShard: (a, b) => a === b,
       importingByKey: false,
       migratingByKey: false,

@@ -31,7 +31,7 @@ test.each([
 });
 
 test('a layout is recorded only once the controller has accepted it', () => {
-  const record = new DatabaseRecord(layout(16, 4), { databases: layout(1) });
+  const record = new DatabaseRecord(layout(16, 4), { databases: layout(1), nodes: [] });
   expect([record.refusal, record.vars(true)]).toEqual([null, ' databases 1']);
   expect([record.accept(), record.accept()]).toEqual([true, false]);
   expect(record.vars(true)).toBe(' databases 16 firstWholeDatabase 4');

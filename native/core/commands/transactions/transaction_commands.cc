@@ -6,6 +6,7 @@
 #include "keyspace/plain_string.h"
 #include "state/core.h"
 #include "state/requests/command_keys.h"
+#include "state/requests/selected_database.h"
 
 namespace kvasir {
 
@@ -63,6 +64,17 @@ bool reject_if_acl_denies(const Call& call, const Transaction::Queued& queued) {
   return true;
 }
 
+// A command was routed by the database for which it was queued. The client is in another one if a SELECT was
+// refused, or a login has selected one. Returns true after replying with an error.
+bool reject_in_other_database(const Call& call, const Transaction::Queued& queued, int queued_db) {
+  if (call.client.db == queued_db || !call.ks().whole.any() || queued.command->db_args == DbArgs::kSelect)
+    return false;
+  queued.command->rejected++;
+  call.reply().errorf("ERR The command was queued for database %d, but the connection is in database %d",
+                      queued_db, call.client.db);
+  return true;
+}
+
 // EXEC [IFEQ key value | IFNE key value | NX key | XX key] ...
 // False: a condition is malformed or does not hold, and the reply was sent.
 bool exec_conditions_hold(const Call& call) {
@@ -114,6 +126,7 @@ void exec_command(Call& call) {
   std::vector<Transaction::Queued>& queue = transaction->queue;
   // After a write has failed for lack of memory no other runs, because it might delete that write's source.
   bool lacks_memory = false;
+  int queued_db = c.db;
   for (size_t i = 0; i < queue.size(); i++) {
     if (i % kPrefetched == 0) prefetch_keys(call, queue, i);
     for (size_t j = i;
@@ -121,6 +134,8 @@ void exec_command(Call& call) {
          j++)
       prefetch_cold_values(call.core, c.db, *queue[j].command, queue[j].request.args());
     Transaction::Queued& queued = queue[i];
+    queued_db = database_after(call.ks(), queued_db, *queued.command, queued.request.args());
+    if (reject_in_other_database(call, queued, queued_db)) continue;
     // If an earlier command has deleted the client's user, the remaining commands must not run with the
     // default user's rights.
     if (c.flags.close_after_reply && !c.flags.authenticated && call.core.settings.auth_required) {

@@ -7,6 +7,7 @@
 #include "engine/waits.h"
 #include "state/core.h"
 #include "state/requests/command_keys.h"
+#include "state/requests/selected_database.h"
 
 namespace kvasir {
 
@@ -29,13 +30,6 @@ int slot_of(const Keyspace& ks, int db, const Command& command, std::span<const 
 }
 
 std::span<const Slice> arguments(const Request& r) { return {r.argv, r.argc}; }
-
-// The database that is selected after the command.
-int database_after(const Keyspace& ks, int db, const Command& command, std::span<const Slice> argv) {
-  int64_t id = 0;
-  const bool selects = command.db_args == DbArgs::kSelect && parse_i64(argv[1], &id);
-  return selects && id >= 0 && id < ks.databases() ? static_cast<int>(id) : db;
-}
 
 // `slot` is the slot of the keys in EXEC's conditions.
 int slot_of(const Keyspace& ks, int db, const Transaction& t, int slot) {
@@ -123,6 +117,17 @@ constexpr const char* kDown = "CLUSTERDOWN The cluster is down";
 constexpr const char* kUnbound = "CLUSTERDOWN Hash slot not served";
 constexpr const char* kUnstable = "TRYAGAIN Multiple keys request during rehashing of slot";
 
+// Whether some node of this shard lacks the whole database.
+bool is_withheld(const Core& core, int db) {
+  const int served = core.cluster.state().served_databases;
+  return served > 0 && db >= served && core.keyspace.whole.contains(db);
+}
+
+std::string withheld_error(int db) {
+  return "CLUSTERDOWN Database " + std::to_string(db) +
+         " is not served until cluster-databases is raised on every node of its shard";
+}
+
 // Why this node does not serve a whole database; empty if it does. A cluster client could not follow a MOVED,
 // because it expects the slot of the key's hash.
 std::string whole_database_error(const Core& core, const Client& c, int db, bool replica_may_serve) {
@@ -137,9 +142,7 @@ std::string whole_database_error(const Core& core, const Client& c, int db, bool
            map.endpoints(owner).of(c.over_tls(), c.over_ipv6()) +
            ". Connect to it, or to the database's port";
   }
-  if (served == 0 || db < served) return {};
-  return "CLUSTERDOWN Database " + std::to_string(db) +
-         " is not served until cluster-databases is raised on every node of its shard";
+  return is_withheld(core, db) ? withheld_error(db) : "";
 }
 
 // The slots of the whole databases that this node has, but some node of its shard lacks.
@@ -198,7 +201,13 @@ std::string redirect_error(Core& core, const Scripts& scripts, const Client& c, 
   const Transaction* run = cmd.has(Trait::kRunsTransaction) ? c.transaction.get() : nullptr;
   const int slot = slot_of_request(core, c, p);
   if (slot == kCrossSlot) return "CROSSSLOT Keys in request don't hash to the same slot";
-  if (slot == kNoSlot || map.served(slot)) return {};
+  if (slot == kNoSlot) {
+    // The command would be logged after a SELECT that a replica cannot follow.
+    const int db = database_of(c, cmd);
+    const bool may_be_logged = (cmd.flags & (kCmdWrite | kCmdMayReplicate)) != 0;
+    return may_be_logged && is_withheld(core, db) ? withheld_error(db) : "";
+  }
+  if (map.served(slot)) return {};
   const int owner = map.owner(slot);
   if (owner == ClusterMap::kNobody) return kUnbound;
 

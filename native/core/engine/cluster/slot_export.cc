@@ -206,10 +206,12 @@ int SlotExports::begin(Client* client, const std::vector<int>& slots, std::strin
   job->id = client->id;
   job->client = client;
   job->mark = std::move(mark);
+  const auto [first, last] = std::ranges::minmax(slots);
+  const std::vector<Keyspace::SlotSize> sizes = core_.keyspace.slot_sizes(first, last);
   for (const int slot : slots) {
     job->slots.set(static_cast<size_t>(slot));
     job->any_slot = slot;
-    job->keys += core_.keyspace.keys_in_slot(slot);
+    job->keys += sizes[static_cast<size_t>(slot - first)].keys;
   }
   job->began_us = mono_us();
   job->snapshot = std::make_unique<ExportSnapshot>(&core_.keyspace.snapshot_memory());

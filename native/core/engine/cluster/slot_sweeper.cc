@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/system/clock.h"
+#include "engine/cluster/slot_databases.h"
 #include "engine/replication/propagator.h"
 #include "search/index/catalog.h"
 #include "state/events.h"
@@ -15,8 +16,13 @@ constexpr uint64_t kMinSweepSliceUs = 250, kMaxSweepSliceUs = 1000;
 }  // namespace
 
 bool SlotSweeper::has_data(int slot) const {
-  const int db = core_->keyspace.whole_database_in(slot);
-  return core_->keyspace.keys_in_slot(slot) > 0 || (db >= 0 && !core_->search->indexes(db).empty());
+  Keyspace& ks = core_->keyspace;
+  bool found = false;
+  for_each_database_of_slot(ks, slot, [&](const Database& db) {
+    found |= db.slot(slot) != nullptr && !db.slot(slot)->keys.empty();
+    found |= ks.whole.contains(db.id()) && !core_->search->indexes(db.id()).empty();
+  });
+  return found;
 }
 
 void SlotSweeper::sweep(int slot) {
@@ -31,8 +37,7 @@ void SlotSweeper::sweep(int slot) {
 void SlotSweeper::set_moved(int slot, bool moved) {
   if (core_->moved_slots.test(static_cast<size_t>(slot)) == moved) return;
   core_->moved_slots.set(static_cast<size_t>(slot), moved);
-  Keyspace& ks = core_->keyspace;
-  for (int i = 0; i < ks.databases(); i++) ks.db(i).hide(slot, moved);
+  hide_slot(core_->keyspace, slot, moved);
 }
 
 void SlotSweeper::finish(const std::function<bool(int slot)>& is_ours) {
