@@ -249,3 +249,15 @@ TEST(keys_of_a_writable_replica) {
 }
 
 TEST_MAIN()
+
+TEST(few_keys_are_expired_under_a_steady_flow) {
+  constexpr int kKeysPerCycle = 2000, kCyclesPerTtl = 100;
+  Fixture f(1);
+  for (int cycle = 0; cycle < 3 * kCyclesPerTtl; cycle++) {
+    f.fill(0, kKeysPerCycle, int64_t{100} * kCyclesPerTtl - 1, std::to_string(cycle) + "-");
+    f.cycle.begin(10);
+    const size_t live = size_t{kKeysPerCycle} * kCyclesPerTtl;
+    if (cycle >= 2 * kCyclesPerTtl) CHECK(f.ks.db(0).size() < live + live / 20);
+    f.ks.now_ms += 100;
+  }
+}

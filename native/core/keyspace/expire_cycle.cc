@@ -14,7 +14,9 @@ constexpr uint64_t kKeysPerStep = 20;
 constexpr uint64_t kFieldsPerKey = 4;
 constexpr uint64_t kFastUs = 1000;
 constexpr uint64_t kSlowTimePercent = 25;
-constexpr uint64_t kAcceptableStalePercent = 10;
+constexpr int64_t kAcceptableStalePerMille = 80;
+// One step is too small a sample to end a cycle, so the expired keys of earlier steps count too, up to this.
+constexpr int64_t kMaxSurplus = 32'000;
 // Steps between clock checks and updates of the average TTL.
 constexpr uint64_t kStepsPerCheck = 16;
 
@@ -113,7 +115,7 @@ ExpireCycle::End ExpireCycle::run_fields(uint64_t start, uint64_t limit_us) {
 
 ExpireCycle::End ExpireCycle::run_keys(uint64_t start, uint64_t limit_us) {
   const auto effort_level = static_cast<uint64_t>(level());
-  const uint64_t acceptable = kAcceptableStalePercent - effort_level;
+  const int64_t acceptable = kAcceptableStalePerMille * (10 - level()) / 10;
   const uint64_t keys_per_step = kKeysPerStep + kKeysPerStep / 4 * effort_level;
   const int last_slot = ks_.clustered() ? Database::kSlots - 1 : 0;
   uint64_t steps = 0;
@@ -163,7 +165,9 @@ ExpireCycle::End ExpireCycle::run_keys(uint64_t start, uint64_t limit_us) {
         db.avg_ttl_ms = 0;
         ttl_samples = 0;
       }
-      again = !wrapped && db.expires_size() != 0 && (sampled == 0 || expired * 100 / sampled > acceptable);
+      surplus_ = std::min(kMaxSurplus, surplus_ + 1000 * static_cast<int64_t>(expired) -
+                                           acceptable * static_cast<int64_t>(sampled));
+      again = !wrapped && db.expires_size() != 0 && (sampled == 0 || surplus_ > 0);
       const bool check = is_late || steps % kStepsPerCheck == 0;
       if (ttl_samples != 0 && (check || !again)) {
         average_ttl(db, ttl_sum, ttl_samples, ttl_steps);
@@ -175,6 +179,7 @@ ExpireCycle::End ExpireCycle::run_keys(uint64_t start, uint64_t limit_us) {
         return End::kTimeLimit;
       }
     }
+    surplus_ = 0;
     databases_left_--;
     next_db_ = (next_db_ + 1) % ks_.databases();
   }

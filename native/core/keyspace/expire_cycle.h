@@ -2,7 +2,8 @@
 //
 // The algorithm is Valkey's (active-expire-effort 1..10). A slow cycle starts hz times a second and may use a
 // quarter of the time (more with more effort). It scans each database's expires dict, a few keys per step,
-// and stays in a database while over a tenth of the samples (less with more effort) are expired. If a cycle
+// and stays in a database while over 8 % of the recent samples (less with more effort) are expired. Then
+// about 4 % of all keys are, because the scan is at those that it has not seen for the longest. If a cycle
 // hits its time limit, fast cycles of 1 ms follow between event loop turns, with equally long pauses.
 //
 // A cycle has two jobs, keys and fields, which alternate in going first. Fields need no sampling: each
@@ -63,6 +64,7 @@ class ExpireCycle {
   int databases_left_ = 0;       // databases not visited yet
   int database_quota_ = 0;       // how many more databases with expiring keys may be visited
   uint64_t sampled_ = 0, expired_ = 0;
+  int64_t surplus_ = 0;  // in this database: thousandths of expired samples above the acceptable share
   uint64_t hashes_sampled_ = 0, hashes_due_ = 0;
 
   // --- from cycle to cycle ---
