@@ -146,6 +146,21 @@ describe.skipIf(!CAN_COMPRESS)('value-compression', () => {
     await expect.poll(() => figure(client, 'compression_dictionary_bytes')).toBe(0);
   });
 
+  test.each([0, 1])('deferred values make room, also behind many small keys in database %i', async (db) => {
+    const limit = ['--maxmemory', '100mb', '--maxmemory-policy', 'allkeys-lru'];
+    const { client } = await startCompressing('yes', ...limit);
+    await client.pipeline([
+      ['SELECT', db],
+      ['DEBUG', 'POPULATE', 1_000_000],
+      ['SELECT', 1],
+    ]);
+    await client.pipeline(
+      Array.from({ length: 5600 }, (_, i) => ['SET', i, `page ${i} of 5600;`.repeat(250)]),
+    );
+    await client.pipeline(Array.from({ length: 64 }, (_, i) => ['SET', `image${i}`, randomBytes(500_000)]));
+    expect(await figure(client, 'evicted_keys')).toBe(0);
+  });
+
   test('it cannot be combined with a tier', async () => {
     await expect(startKvasir([...SMALL_TIER, '--value-compression', 'yes'])).rejects.toThrow(
       /Turn one of them off/,

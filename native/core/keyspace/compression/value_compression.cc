@@ -31,6 +31,9 @@ static_assert(kExpandsUpToPercent + kMaxExpandedPercent < kUndoesExpansionsFromP
 constexpr size_t kBeginsDeferringBelowPercent = 70, kDefersUpToPercent = 80;
 // Writers do not wait for a pass that frees less than this, for longer than that.
 constexpr uint64_t kLeastFreedBytesPerUs = 4, kMaxFruitlessUs = 50'000;
+// A pass may scan many other keys before it finds the deferred strings, so some of those are compressed on
+// trial when they are stored.
+constexpr size_t kSamplesPerLimit = 256;
 // Expansions are undone, to make way for others, when reads that found no room have decompressed so many
 // times the used memory. The pass then costs a fraction of what those reads did.
 constexpr size_t kRefusedBytesPerUsedByte = 16;
@@ -95,10 +98,16 @@ bool ValueCompression::is_eligible(Slice key, Slice value) const {
          Entry::string_encoding(value.size, key.size, false) == Encoding::kRaw;
 }
 
-bool ValueCompression::defer(Database& db, size_t size) {
+bool ValueCompression::defer(Database& db, Slice key, Slice value) {
+  const size_t size = value.size;
   if (limits_.maxmemory == 0 || is_forced_ || is_catching_up_ || &db != &served_.db(db.id())) return false;
   const size_t percent = deferred_bytes_ > 0 ? kDefersUpToPercent : kBeginsDeferringBelowPercent;
   if (used_memory() + size > growth_limit(limits_) / 100 * percent) return false;
+  const size_t step = std::max(limit() / kSamplesPerLimit, kMaxCompressedSize);
+  if (deferred_bytes_ % step + size >= step && expected_savings_ < limit() && may_compress(value)) {
+    const Slice frame = compress_to_frame(value, encoder_for(size, db.dictionary.encoder.get()));
+    expected_savings_ += step / size * bytes_saved_by(frame, key.size, size);
+  }
   deferred_bytes_ += size;
   if (size <= kMaxSizeWithDictionary) db.dictionary.deferred_bytes += size;
   return true;
@@ -122,20 +131,21 @@ void ValueCompression::catch_up(uint64_t slice_us) {
   }
   const size_t used_before = used_memory();
   const uint64_t began_us = mono_us();
-  is_catching_up_ = continue_work(served_, kInterimGainPercent,
-                                  std::clamp(slice_us, kMinRecompressionSliceUs, kMaxRecompressionSliceUs));
-  const size_t used = used_memory();
+  slice_us = std::clamp(slice_us, kMinRecompressionSliceUs, kMaxRecompressionSliceUs);
+  is_catching_up_ = continue_work(served_, kInterimGainPercent, slice_us);
+  const size_t freed = used_before - std::min(used_before, used_memory());
   // A review frees nothing itself, and may take long.
-  fruitless_us_ =
-      std::min(fruitless_us_ + std::min(mono_us() - began_us, kMaxRecompressionSliceUs), kMaxFruitlessUs);
-  fruitless_us_ -=
-      std::min(fruitless_us_, (used_before - std::min(used_before, used)) / kLeastFreedBytesPerUs);
-  if (!is_catching_up_) deferred_bytes_ = fruitless_us_ = 0;
+  const uint64_t spent_us = std::min(mono_us() - began_us, kMaxRecompressionSliceUs);
+  fruitless_us_ = std::min(fruitless_us_ + spent_us, kMaxFruitlessUs);
+  fruitless_us_ -= std::min(fruitless_us_, freed / kLeastFreedBytesPerUs);
+  // The planned time counts, so that a busy machine does not cause evictions.
+  expected_savings_ -= std::min(expected_savings_, std::max(freed, slice_us * kLeastFreedBytesPerUs));
+  if (!is_catching_up_) deferred_bytes_ = expected_savings_ = fruitless_us_ = 0;
 }
 
 bool ValueCompression::promises_room() const {
   // The margin keeps a few freed bytes from stopping the writers again.
-  return is_behind() && fruitless_us_ < kMaxFruitlessUs - kMaxRecompressionSliceUs;
+  return is_behind() && (expected_savings_ > 0 || fruitless_us_ < kMaxFruitlessUs - kMaxRecompressionSliceUs);
 }
 
 Entry* ValueCompression::compress_moved(Database& db, Entry* e) {
@@ -152,7 +162,7 @@ void ValueCompression::count_written(DatabaseDictionary& dictionary, size_t byte
 }
 
 Entry* ValueCompression::make_entry(Database& db, Slice key, Slice value, int64_t expire_ms) {
-  if (has_compressible_size(value.size) && defer(db, value.size)) return nullptr;
+  if (has_compressible_size(value.size) && defer(db, key, value)) return nullptr;
   if (!is_eligible(key, value)) return nullptr;
   DCHECK(value.size <= kMaxCompressedSize);
   const DictionaryEncoder* const encoder = encoder_for(value.size, db.dictionary.encoder.get());

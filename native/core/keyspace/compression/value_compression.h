@@ -56,7 +56,7 @@ class ValueCompression {
   // Whether such strings may remain.
   [[nodiscard]] bool is_behind() const { return deferred_bytes_ > 0; }
   // Whether writes should wait for them, instead of evicting or failing. False while the pass frees too
-  // little.
+  // little, unless samples of them promise more.
   [[nodiscard]] bool promises_room() const;
   // Like compress(), for an entry that moves to another key or database, where a running pass may miss it.
   Entry* compress_moved(Database& db, Entry* e);
@@ -83,7 +83,7 @@ class ValueCompression {
  private:
   [[nodiscard]] bool is_eligible(Slice key, Slice value) const;
   // Whether the string stays plain for now. If so, it is counted.
-  bool defer(Database& db, size_t size);
+  bool defer(Database& db, Slice key, Slice value);
   [[nodiscard]] bool must_catch_up() const;
   // Counts bytes towards the database's next dictionary.
   void count_written(DatabaseDictionary& dictionary, size_t bytes);
@@ -113,8 +113,9 @@ class ValueCompression {
   // Levels of used_memory, or SIZE_MAX. Above the first, the strings that reads have expanded are compressed
   // again. Above the second, a replica compresses all that it can.
   size_t reads_level_ = SIZE_MAX, replica_level_ = SIZE_MAX;
-  bool is_relieving_ = false;  // from begin_relief() until run() finds no work
-  size_t deferred_bytes_ = 0;  // until the pass for them has ended
+  bool is_relieving_ = false;    // from begin_relief() until run() finds no work
+  size_t deferred_bytes_ = 0;    // until the pass for them has ended
+  size_t expected_savings_ = 0;  // of that pass, less what it has freed or should have by now
   bool is_catching_up_ = false;
   uint64_t fruitless_us_ = 0;  // of that pass, less what its savings make up for
   // The lowest used_memory since a replica's last passes, and since a load's last reviews.
