@@ -224,7 +224,7 @@ TEST(numbers_as_fields) {
   kHashOps.destroy(c);
 }
 
-// A long value comes in a buffer, which the hash, its copy and replies share.
+// A long value comes in a buffer, which the hash shares with replies, but not with its copy.
 TEST(long_values_are_shared) {
   const EncodingLimits limits;
   Collection c = hash_make(limits, 0, 0);
@@ -234,11 +234,11 @@ TEST(long_values_are_shared) {
   HashValue v;
   CHECK(hash_get(c, "f", {}, &v) && v.buffer == b);
   Collection copy = kHashOps.duplicate(c);
-  CHECK_EQ(b->refs(), 3U);
-  redate(&c, "f", 77);
-  CHECK_EQ(b->refs(), 3U);
-  hash_set(&c, limits, "f", {Slice("short")}, kNoExpiry, false, {});
   CHECK_EQ(b->refs(), 2U);
+  redate(&c, "f", 77);
+  CHECK_EQ(b->refs(), 2U);
+  hash_set(&c, limits, "f", {Slice("short")}, kNoExpiry, false, {});
+  CHECK_EQ(b->refs(), 1U);
   kHashOps.destroy(copy);
   kHashOps.destroy(c);
   CHECK_EQ(b->refs(), 1U);

@@ -186,11 +186,10 @@ TEST(duplicates_are_independent) {
   Entry* const copy = value_duplicate(*long_one, "other", 77);
   CHECK_EQ(copy->expire_ms(), 77);
   CHECK(copy->key() == Slice("other"));
-  CHECK(!copy->buffer()->unique());
+  CHECK(copy->buffer()->unique());
   value_destroy(long_one);
   char tmp[24];
   CHECK(copy->string_value(tmp) == Slice(big));
-  CHECK(copy->buffer()->unique());
   CHECK(value_bytes(*copy, 5) > 5000);
   value_destroy(copy);
   Entry* const number = Entry::make_int("n", 42);

@@ -5,6 +5,7 @@ import { DATABASES } from './dataset.js';
 import { MemoryLimit, POLICIES } from './eviction.js';
 import { findUngenerated, type Profile } from './generator.js';
 import { migrateKeyByKey } from './key-migration.js';
+import { fitReloadedData } from './reloaded-memory.js';
 import { assertReplicaEqual } from './replica.js';
 import { retryThroughDelays } from './retries.js';
 import type { Round } from './round.js';
@@ -91,6 +92,7 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   { name: 'retries', run: retryThroughDelays },
   { name: 'compressed-copies', run: fitCompressedCopies },
+  { name: 'reloaded-memory', run: fitReloadedData },
   {
     name: 'replication',
     async run(round) {

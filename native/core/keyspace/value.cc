@@ -21,8 +21,8 @@ Entry* string_duplicate(const Entry& e, Slice key, int64_t expire_ms) {
     copy->set_compressed(e.compressed()->duplicate());
     return copy;
   }
-  // Neither key writes to the buffer while it is shared.
-  return Entry::make_buffer(key, const_cast<StrBuf*>(e.buffer())->retain(), expire_ms);
+  // Keys that shared a buffer would need more memory after a restart, and on a replica, than before.
+  return Entry::make_buffer(key, StrBuf::copy_of(e.buffer()->slice()), expire_ms);
 }
 
 size_t string_bytes(const Entry& e) {

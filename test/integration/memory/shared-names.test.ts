@@ -77,7 +77,7 @@ const copies: Record<string, (client: RespClient) => Promise<RespClient>> = {
     return client;
   },
   'a full sync': async () => {
-    const replica = await startKvasir(['--repl-diskless-load', 'swapdb']);
+    const replica = await startKvasir(['--repl-diskless-load', 'swapdb', '--enable-debug-command', 'yes']);
     onTestFinished(() => replica.kill());
     const client = await replica.connect();
     await client.send('REPLICAOF', '127.0.0.1', source.server.port);
@@ -85,9 +85,10 @@ const copies: Record<string, (client: RespClient) => Promise<RespClient>> = {
     return client;
   },
   'a slot migration': async () => {
+    const keys = await source.client.send('DBSIZE');
     await startMigration(source, target);
     // An earlier job may have succeeded too.
-    await expect.poll(() => target.client.send('DBSIZE')).toBe(1200);
+    await expect.poll(() => target.client.send('DBSIZE')).toBe(keys);
     await expect.poll(() => source.client.send('DBSIZE')).toBe(0);
     [source, target] = [target, source];
     return source.client;
@@ -102,4 +103,61 @@ test.each(cases)('names stay shared through $through, with $ttls TTLs', async ({
   const before = await fill(ttls);
   expect(before).toBeGreaterThan(400_000);
   expect(await saved(await copy(source.client))).toBeGreaterThan(0.75 * before);
+});
+
+/** 2,000 hashes in each of three schemas. Each loses 6 random fields of 20, and ARGV[1] of the others have a TTL. */
+const EXPIRE_SOME = `for i = 1, 6000 do
+  local key, names, fields = '{b}' .. i, {}, {'id', i}
+  for n = 1, 20 do
+    names[n] = 'feature:' .. i % 3 .. ':' .. n .. ':enabled'
+    fields[2 * n + 1] = names[n]; fields[2 * n + 2] = n
+  end
+  server.call('HSET', key, unpack(fields))
+  for n = 1, 6 + ARGV[1] do
+    server.call('HPEXPIRE', key, n <= 6 and 1 or 1e9, 'FIELDS', 1, table.remove(names, math.random(#names)))
+  end
+end`;
+const SIZE = `local sum = 0
+for i = 1, 6000 do sum = sum + server.call('MEMORY', 'USAGE', '{b}' .. i) end
+return {sum, server.sha1hex(cjson.encode(server.call('HGETALL', '{b}5999')))}`;
+
+test.each(
+  Object.keys(copies)
+    .filter((through) => through !== 'an AOF of commands')
+    .flatMap((through) => [0, 3].map((ttls) => ({ through, ttls }))),
+)(
+  'hashes whose fields have expired stay as small through $through, with $ttls TTLs',
+  async ({ through, ttls }) => {
+    const measure = async (client: RespClient) => {
+      await client.send('READONLY');
+      const [bytes, fields] = (await client.send('EVAL_RO', SIZE, 1, 'b')) as [number, string];
+      return { bytes, fields, digest: await client.send('DEBUG', 'DIGEST') };
+    };
+    await source.client.pipeline([
+      ['FLUSHALL', 'SYNC'],
+      ['CONFIG', 'RESETSTAT'],
+      ['EVAL', EXPIRE_SOME, 1, 'b', ttls],
+    ]);
+    await expect.poll(() => infoField(source.client, 'expired_fields')).toBe('36000');
+    const before = await measure(source.client);
+    const after = await measure(await copies[through]!(source.client));
+    expect(after).toEqual({ ...before, bytes: expect.any(Number) });
+    expect(after.bytes).toBeLessThan(1.05 * before.bytes);
+  },
+);
+
+test('a copy of a long value has memory of its own, as it will after a restart', async () => {
+  const { client } = source;
+  const used = async () => Number(await infoField(client, 'used_memory'));
+  const value = 'v'.repeat(100_000);
+  for (const write of [['SET'], ['RPUSH'], ['HSET', 'f']]) {
+    await client.pipeline([
+      ['FLUSHALL', 'SYNC'],
+      [write[0]!, '{b}', ...write.slice(1), value],
+      ...Array.from({ length: 100 }, (_, i) => ['COPY', '{b}', `{b}${i}`]),
+    ]);
+    const before = await used();
+    await client.send('DEBUG', 'RELOAD');
+    expect(await used(), write[0]).toBeLessThan(1.05 * before);
+  }
 });

@@ -254,7 +254,8 @@ RdbLoaded decode(RdbInput& in, RdbType type, const EncodingLimits& limits, Colle
 
 RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits& limits, Collection* c) {
   const RdbLoaded result = decode(in, type, limits, c);
-  if (result == RdbLoaded::kOk && limits.hash_share_field_names) hash_share_loaded_names(c);
+  if (result == RdbLoaded::kOk && limits.hash_share_field_names)
+    hash_share_loaded_names(c, type == RdbType::kHash || type == RdbType::kHash2);
   return result;
 }
 

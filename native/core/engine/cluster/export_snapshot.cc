@@ -5,6 +5,9 @@
 #include <cerrno>
 #include <utility>
 
+#include "persist/rdb/dump_payload.h"
+#include "types/hash/hash.h"
+
 namespace kvasir {
 
 // Reads one chunk in blocks. While `busy` is set, only the spill thread may use the other members.
@@ -66,6 +69,17 @@ struct ExportSnapshot::Reader {
 
 ExportSnapshot::ExportSnapshot(SnapshotMemory* memory)
     : AofTarget(std::make_unique<Chunk>(memory)), memory_(memory) {}
+
+bool ExportSnapshot::entry(int db, int slot, const Entry& e) {
+  if (e.type() != Type::kHash || !hash_has_absent_fields(e.collection()))
+    return AofTarget::entry(db, slot, e);
+  // HSETEX and HMSET would change the order and the encoding, from which the target finds the shared names.
+  AofCommands out = commands(db);
+  out.command({"RESTORE", e.key(), "0", portable_payload(e)});
+  aof_write_deadline(out, e);
+  done();
+  return true;
+}
 
 std::unique_ptr<Chunk> ExportSnapshot::exchange_chunk(std::unique_ptr<Chunk> complete) {
   auto next = std::make_unique<Chunk>(memory_);

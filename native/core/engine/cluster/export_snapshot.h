@@ -15,6 +15,7 @@ class ExportSnapshot final : public AofTarget {
   explicit ExportSnapshot(SnapshotMemory* memory);
 
   void begin(std::span<const Size> /*databases*/) override {}
+  bool entry(int db, int slot, const Entry& e) override;
   void end() override {}
   [[nodiscard]] bool full() const override { return waiting_bytes_ >= kReadAheadBytes; }
 

@@ -29,11 +29,10 @@ class AofTarget : public SnapshotTarget, private AofOutput {
   [[nodiscard]] Chunk& chunk() const { return *chunk_; }
   // The next command is preceded by a SELECT.
   void forget_database() { db_ = -1; }
-
- private:
   AofCommands commands(int db) override;
   void done() override;
 
+ private:
   std::unique_ptr<Chunk> chunk_;
   int db_ = -1;
 };

@@ -156,12 +156,18 @@ void hash_share_names(Collection* c, Slice field, uint64_t identity) {
   c->data = hash.data();
 }
 
-void hash_share_loaded_names(Collection* c) {
+void hash_share_loaded_names(Collection* c, bool was_table) {
   if (is_big(*c)) return;
   PackedHash hash = packed(*c);
-  hash.share_names(NameOrigin::kLoad);
+  if (was_table && hash.share_wider_names(kPackedTableBytes)) {
+    c->encoding = Encoding::kPackedTable;
+  } else {
+    hash.share_names(NameOrigin::kLoad);
+  }
   c->data = hash.data();
 }
+
+bool hash_has_absent_fields(CollectionView c) { return !is_big(c) && packed(c).absent() > 0; }
 
 size_t hash_size(CollectionView c) { return is_big(c) ? big(c).dict.size() : packed(c).size(); }
 bool hash_has_deadlines(CollectionView c) {
@@ -381,7 +387,7 @@ size_t big_charge(const BigHash& h, size_t text_bytes) {
   return sizeof h + h.dict.size() * kFieldCharge + text_bytes;
 }
 size_t charge(CollectionView c) {
-  return is_big(c) ? big_charge(big(c), big(c).dict.weight()) : packed(c).bytes();
+  return is_big(c) ? big_charge(big(c), big(c).dict.weight()) : packed(c).bytes_in_use();
 }
 size_t recount(CollectionView c) {
   DCHECK(is_big(c) || packed(c).is_consistent());

@@ -96,8 +96,11 @@ void hash_to_big(Collection* c);
 // Lets a packed hash share its names with other hashes, after fields were added or removed. `field` is the
 // last of those, and `identity` a hash of the key.
 void hash_share_names(Collection* c, Slice field, uint64_t identity);
-// The same for a hash that has just been loaded (NameOrigin::kLoad).
-void hash_share_loaded_names(Collection* c);
+// The same for a hash that has just been loaded (NameOrigin::kLoad). `was_table`: it was saved as a
+// hashtable, so fields may have expired. If it gets their names back as absent fields, it is one again.
+void hash_share_loaded_names(Collection* c, bool was_table = false);
+// Whether fields have left a hash whose shared names still list them.
+bool hash_has_absent_fields(CollectionView c);
 
 // Null unless it is a BigHash.
 inline const Dict<HashFieldTraits>* hash_dict(CollectionView c) {

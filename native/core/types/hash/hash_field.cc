@@ -66,9 +66,7 @@ HashField* HashField::make(Slice field, const HashInput& value, int64_t deadline
   return f;
 }
 
-HashField* HashField::copy_of(const HashField& f) {
-  return make(f.field(), {f.value(), f.buffer()}, f.deadline());
-}
+HashField* HashField::copy_of(const HashField& f) { return make(f.field(), {f.value()}, f.deadline()); }
 
 void HashField::destroy(HashField* f) {
   if (const StrBuf* b = f->buffer()) b->release();

@@ -12,6 +12,8 @@
 #include <utility>
 #include <vector>
 
+#include "types/hash/name_families.h"
+
 namespace kvasir {
 
 class NameCensus {
@@ -28,6 +30,8 @@ class NameCensus {
     return true;
   }
 
+  NameFamilies families;
+  unsigned wider_offers = 0;
   uint64_t idle_since_us = 0;  // 0: used since the last check
 
  private:

@@ -1,6 +1,7 @@
 #include "types/hash/packed_hash.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <utility>
 
@@ -285,6 +286,47 @@ void PackedHash::share_names(NameOrigin origin) {
   p_ = static_cast<uint8_t*>(memcpy(mem_alloc(total), rest, total));
   header() = Header(shared, total, dated);
   CHECK(names() == shared);
+}
+
+bool PackedHash::share_wider_names(size_t max_bytes) {
+  const std::string own = shares_names() ? std::string() : sharable_names();
+  const size_t fields = size(), header_cost = header().dated() ? 0 : sizeof(Deadlines);
+  if (own.size() <= header_cost + SharedNames::kMinBytes) return false;
+  if (SharedNames* const exact = SharedNames::find(own)) {
+    exact->release();
+    return false;
+  }
+  std::array<Slice, SharedNames::kMaxCount> parts;
+  for (uint32_t i = 0, at = 0; i < fields; at += parts[i++].size)
+    parts[i] = {own.data() + at, skip(reinterpret_cast<const uint8_t*>(own.data()), at) - at};
+  SharedNames* const wider =
+      SharedNames::offer_wider(std::span(parts).first(fields), own.size() - header_cost);
+  if (wider == nullptr) return false;
+  const size_t most = own_bytes() + header_cost - own.size() + wider->count() - fields;
+  if (most + wider->bytes() > std::min(max_bytes, kMaxSharingBytes)) {
+    wider->release();
+    return false;
+  }
+  make_dated();
+  auto* const start = static_cast<uint8_t*>(mem_alloc(most));
+  uint8_t* to = copy_packed(start, p_, first_record());
+  const char* const list = reinterpret_cast<const char*>(wider->data());
+  uint32_t listed = 0;
+  for (uint32_t record = first_record(), i = 0; i < fields; i++) {
+    for (;; *to++ = kAbsent) {
+      const uint32_t from = std::exchange(listed, skip(wider->data(), listed));
+      if (Slice(list + from, listed - from) == parts[i]) break;
+    }
+    const uint32_t name = after_deadline(record), value = skip(p_, name), next = skip(p_, value);
+    to = copy_packed(copy_packed(to, p_ + record, name - record), p_ + value, next - value);
+    record = next;
+  }
+  const auto total = static_cast<size_t>(to - start);
+  mem_free(std::exchange(p_, static_cast<uint8_t*>(mem_realloc(start, total))));
+  header() = Header(wider, total, true);
+  deadlines().absent = static_cast<uint8_t>(wider->count() - fields);
+  DCHECK(is_consistent());
+  return true;
 }
 
 PackedHash::Pos PackedHash::unshare_names(Pos at) {

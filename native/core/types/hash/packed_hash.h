@@ -61,8 +61,14 @@ class PackedHashView {
     return shares_names() ? names()->count() - absent() : header().count();
   }
   [[nodiscard]] bool shares_names() const { return header().shared(); }
+  // The number of shared names without a field.
+  [[nodiscard]] size_t absent() const { return header().dated() ? deadlines().absent : 0; }
   // The size with the names, shared or not, so that sharing never decides a hash's encoding.
   [[nodiscard]] size_t bytes() const { return own_bytes() + (shares_names() ? names()->bytes() : 0); }
+  // Like bytes(), but an absent field's name does not count. It is taken to have the average length.
+  [[nodiscard]] size_t bytes_in_use() const {
+    return absent() == 0 ? bytes() : own_bytes() + names()->bytes() * size() / names()->count();
+  }
   // The bytes at address().
   [[nodiscard]] uint32_t own_bytes() const { return header().bytes(); }
   // Allocated bytes, with this hash's part of shared names.
@@ -154,7 +160,6 @@ class PackedHashView {
   [[nodiscard]] Deadlines& deadlines() const { return *reinterpret_cast<Deadlines*>(p_ + sizeof(Header)); }
 
   [[nodiscard]] SharedNames* names() const { return header().names(); }
-  [[nodiscard]] size_t absent() const { return header().dated() ? deadlines().absent : 0; }
   [[nodiscard]] uint32_t first_record() const {
     return static_cast<uint32_t>(sizeof(Header) + (header().dated() ? sizeof(Deadlines) : 0));
   }
@@ -240,6 +245,9 @@ class PackedHash : public PackedHashView {
   // Offers the names for sharing, and drops them from the records if they are accepted. Adding or removing a
   // field can end the sharing, so call this after the last of several changes.
   void share_names(NameOrigin origin = NameOrigin::kWrite);
+  // For a loaded hash whose own list of names does not exist: shares a longer list if that saves memory and
+  // keeps bytes() within `max_bytes`. The other names become absent fields. Returns whether it has done so.
+  bool share_wider_names(size_t max_bytes);
   // False if the hash shares its names already, or cannot share them whatever they are.
   [[nodiscard]] bool may_offer_names() const {
     return !shares_names() && size() <= SharedNames::kMaxCount && own_bytes() <= kMaxSharingBytes;

@@ -49,15 +49,20 @@ bool count_written_names(uint32_t fingerprint) {
   return offers >= SharedNames::kOffers;
 }
 
+// The caller holds names_mutex.
+NameCensus& census_in_use() {
+  std::shared_ptr<NameCensus>& census = MemoryAccount::current().name_census;
+  if (census == nullptr) census = std::make_shared<NameCensus>();
+  census->idle_since_us = 0;
+  return *census;
+}
+
 // All of these hashes may have shared their names before the load. So the list is created as soon as its
 // header is at most a tenth of the names seen, which is the loss if no more follow.
 bool count_loaded_names(uint32_t fingerprint, size_t bytes) {
   static_assert(SharedNames::kOffers <= NameCensus::kMaxCount);
   const size_t enough = std::clamp<size_t>(10 * sizeof(SharedNames) / bytes + 1, 2, SharedNames::kOffers);
-  std::shared_ptr<NameCensus>& census = MemoryAccount::current().name_census;
-  if (census == nullptr) census = std::make_shared<NameCensus>();
-  census->idle_since_us = 0;
-  return census->count(fingerprint, static_cast<unsigned>(enough));
+  return census_in_use().count(fingerprint, static_cast<unsigned>(enough));
 }
 
 void add_saved_bytes(int64_t bytes) {
@@ -179,6 +184,22 @@ SharedNames* SharedNames::offer(Slice names, size_t count, NameOrigin origin) {
   index.add(list);
   add_saved_bytes(-int64_t{sizeof(SharedNames)});
   return list;
+}
+
+SharedNames* SharedNames::offer_wider(std::span<const Slice> names, size_t max_more) {
+  // A list of exactly these names is better if very many hashes have them, so some still offer their own.
+  constexpr unsigned kWiderOffersPerOwn = 128;
+  static_assert(kMaxCount == NameFamily::kMaxNames);
+  std::unique_lock lock(names_mutex);
+  NameCensus& census = census_in_use();
+  const NameFamily* const family = census.families.learn(names);
+  if (family == nullptr || !family->is_settled() || family->list().size() > kMaxBytes) return nullptr;
+  const size_t count = family->count();
+  if (count == names.size() || count - names.size() > max_more) return nullptr;
+  if (++census.wider_offers % kWiderOffersPerOwn == 0) return nullptr;
+  const std::string list = family->list();
+  lock.unlock();
+  return offer(list, count, NameOrigin::kLoad);
 }
 
 void SharedNames::end_load() {

@@ -9,6 +9,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 
 #include "base/strings/slice.h"
 
@@ -34,6 +35,9 @@ class SharedNames {
   static SharedNames* find(Slice names);
   // As find(), but counts a miss, and creates the list at the last of kOffers.
   static SharedNames* offer(Slice names, size_t count, NameOrigin origin = NameOrigin::kWrite);
+  // For a loaded hash that may have lost fields (name_families.h): returns a new reference to a list that has
+  // these names and at most `max_more` others, or nullptr if the hash should offer its own.
+  static SharedNames* offer_wider(std::span<const Slice> names, size_t max_more);
   // Frees the current account's counts of loaded names.
   static void end_load();
   // The same if they have not been used for a while, since a series of RESTOREs has no known end. Call it

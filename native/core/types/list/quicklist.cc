@@ -74,7 +74,7 @@ Quicklist* Quicklist::duplicate() const {
       copy->data = mem_alloc(bytes);
       memcpy(copy->data, n->data, bytes);
     } else if (n->plain) {
-      copy->data = static_cast<StrBuf*>(n->data)->retain();
+      copy->data = StrBuf::copy_of(static_cast<const StrBuf*>(n->data)->slice());
     } else {
       copy->data = Listpack::copy_of(image(n)).data();
     }
