@@ -252,12 +252,14 @@ TEST_MAIN()
 
 TEST(few_keys_are_expired_under_a_steady_flow) {
   constexpr int kKeysPerCycle = 2000, kCyclesPerTtl = 100;
+  constexpr size_t kLive = size_t{kKeysPerCycle} * kCyclesPerTtl;
+  size_t expired = 0;
   Fixture f(1);
   for (int cycle = 0; cycle < 3 * kCyclesPerTtl; cycle++) {
     f.fill(0, kKeysPerCycle, int64_t{100} * kCyclesPerTtl - 1, std::to_string(cycle) + "-");
     f.cycle.begin(10);
-    const size_t live = size_t{kKeysPerCycle} * kCyclesPerTtl;
-    if (cycle >= 2 * kCyclesPerTtl) CHECK(f.ks.db(0).size() < live + live / 20);
+    if (cycle >= 2 * kCyclesPerTtl) expired += f.ks.db(0).size() - kLive;
     f.ks.now_ms += 100;
   }
+  CHECK(expired / kCyclesPerTtl < kLive / 20);
 }

@@ -14,7 +14,7 @@ constexpr uint64_t kKeysPerStep = 20;
 constexpr uint64_t kFieldsPerKey = 4;
 constexpr uint64_t kFastUs = 1000;
 constexpr uint64_t kSlowTimePercent = 25;
-constexpr int64_t kAcceptableStalePerMille = 80;
+constexpr int64_t kAcceptableStalePerMille = 60;
 // One step is too small a sample to end a cycle, so the expired keys of earlier steps count too, up to this.
 constexpr int64_t kMaxSurplus = 32'000;
 // Steps between clock checks and updates of the average TTL.

@@ -2,9 +2,8 @@
 //
 // The algorithm is Valkey's (active-expire-effort 1..10). A slow cycle starts hz times a second and may use a
 // quarter of the time (more with more effort). It scans each database's expires dict, a few keys per step,
-// and stays in a database while over 8 % of the recent samples (less with more effort) are expired. Then
-// about 4 % of all keys are, because the scan is at those that it has not seen for the longest. If a cycle
-// hits its time limit, fast cycles of 1 ms follow between event loop turns, with equally long pauses.
+// and stays in a database while over 6 % of the recent samples (less with more effort) are expired. If a
+// cycle hits its time limit, fast cycles of 1 ms follow between event loop turns, with equally long pauses.
 //
 // A cycle has two jobs, keys and fields, which alternate in going first. Fields need no sampling: each
 // database's deadline index yields the next hash with an expired field, and a step removes a few of them
