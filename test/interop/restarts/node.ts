@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
+  globSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -17,7 +18,15 @@ import { environmentFor, freePort } from '../../support/kvasir-process.js';
 import { until } from '../../support/replication.js';
 import { type RespArgument, RespClient, RespError, type RespValue } from '../../support/resp-client.js';
 
-export type Files = 'no file' | 'complete RDB' | 'old RDB' | 'complete AOF' | 'old AOF' | 'AOF turned off';
+/** `old RDB` has lost its journal, as after a pause. */
+export type Files =
+  | 'no file'
+  | 'complete RDB'
+  | 'complete RDB journal'
+  | 'old RDB'
+  | 'complete AOF'
+  | 'old AOF'
+  | 'AOF turned off';
 export type Stop = 'clean stop' | 'crash' | 'reboot';
 
 export class Node {
@@ -120,7 +129,7 @@ export class Node {
   /** Files that are to be old get no later write. */
   async ageFiles(): Promise<void> {
     await this.settleAof();
-    if (this.files === 'old RDB') await this.send('SAVE');
+    if (this.files === 'old RDB' || this.files === 'complete RDB journal') await this.send('SAVE');
     if (this.files === 'AOF turned off') await this.send('CONFIG', 'SET', 'appendonly', 'no');
     if (this.files !== 'old AOF') return;
     const folder = join(this.#directory, 'appendonlydir');
@@ -153,6 +162,8 @@ export class Node {
     this.#child = null;
     // A full sync leaves a file even without `save` points.
     if (this.files === 'no file') rmSync(join(this.#directory, 'dump.rdb'), { force: true });
+    if (this.files === 'old RDB')
+      for (const segment of globSync(join(this.#directory, '*.journal'))) rmSync(segment);
     if (this.#kept !== null) truncateSync(this.#kept.path, this.#kept.size);
     if (how !== 'reboot') return;
     const path = join(this.#directory, 'nodes.conf');

@@ -29,7 +29,14 @@ export interface Row {
 }
 
 const WRITES = 4;
-const FILES: Files[] = ['no file', 'complete RDB', 'old RDB', 'complete AOF', 'old AOF'];
+const FILES: Files[] = [
+  'no file',
+  'complete RDB',
+  'complete RDB journal',
+  'old RDB',
+  'complete AOF',
+  'old AOF',
+];
 const REPLICAS: Replica[] = [
   { link: 'in sync', files: null },
   { link: 'cut off early', files: null },
@@ -38,9 +45,11 @@ const REPLICAS: Replica[] = [
   { link: 'cut off early', files: 'complete RDB' },
 ];
 
-/** Only the record of an AOF in use tells a reboot from a crash. */
-const stopsOf = (files: Files): Stop[] =>
-  files.endsWith('AOF') ? ['clean stop', 'crash', 'reboot'] : ['clean stop', 'crash'];
+/** Only the record of an AOF in use tells a reboot from a crash. A clean stop leaves no journal. */
+function stopsOf(files: Files): Stop[] {
+  if (files.endsWith('journal')) return ['crash'];
+  return files.endsWith('AOF') ? ['clean stop', 'crash', 'reboot'] : ['clean stop', 'crash'];
+}
 
 const SINGLE_RESTARTS: Row[] = [...FILES, 'AOF turned off' as const].flatMap((files) =>
   stopsOf(files).flatMap((stop) =>
