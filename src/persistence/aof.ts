@@ -369,10 +369,12 @@ export class AppendOnlyFile {
     const { mode, scheduled, rewriting } = this.#state;
     check(mode !== 'waiting' || rewriting || scheduled, 'an AOF without a base has a rewrite under way');
     if (rewriting || (mode === 'off' && !scheduled) || isDatasetInconsistent()) return;
+    const writer = native.aof.state();
     this.#step({
       type: 'tick',
       saving: saving(),
-      damaged: native.aof.state().needsRewrite,
+      damaged: writer.needsRewrite,
+      blockedDataSize: writer.error === 0 ? undefined : native.memory.stats(0, 0).dataset,
       now: monotonicSeconds(),
       size: this.#store.size,
       baseSize: this.#store.baseSize,

@@ -66,6 +66,8 @@ export type RewriteEvent =
       readonly saving: boolean;
       /** An fsync has failed, and writes are refused until a rewrite succeeds. */
       readonly damaged: boolean;
+      /** While writes to the AOF fail: the memory that the data take. */
+      readonly blockedDataSize?: number | undefined;
       /** Monotonic seconds. */
       readonly now: number;
       /** The size of all files in bytes: now, and after the last rewrite. */
@@ -99,6 +101,8 @@ export interface Transition {
 }
 
 const FAILURES_BEFORE_DELAY = 3;
+/** A smaller AOF is not what has filled the disk. */
+const LEAST_WASTE = 2 ** 20;
 const LONGEST_DELAY_MINUTES = 60;
 const LONGEST_REPAIR_DELAY_SECONDS = 60;
 
@@ -213,7 +217,10 @@ function tick(state: RewriteState, event: Extract<RewriteEvent, { type: 'tick' }
   if (event.damaged) return repair(state, event.now);
   const { size, baseSize, percentage, minSize } = event;
   const growth = Math.floor((size * 100) / (baseSize || 1)) - 100;
-  const grown = state.mode === 'on' && percentage > 0 && size > minSize && growth >= percentage;
+  // On a full disk the AOF cannot reach the minimum size, although deleted keys may take most of it.
+  const isMostlyWaste = size > 2 * Math.max(event.blockedDataSize ?? size, baseSize, LEAST_WASTE);
+  const grown =
+    state.mode === 'on' && percentage > 0 && ((size > minSize && growth >= percentage) || isMostlyWaste);
   if (!state.scheduled && !grown) return { state, effects: [] };
   const { allowed, ...limited } = limit(state, event.now);
   if (!allowed) return limited;

@@ -474,3 +474,17 @@ test('a server starts after a power loss that follows its first writes and a sav
   await server.losePower();
   expect(await server.client.send('GET', 'k')).toBe('v');
 });
+
+test('an AOF that has filled the disk with deleted keys is rewritten, below the minimum size', async () => {
+  const server = await DiskServer.start('--appendonly', 'yes');
+  await server.client.pipeline([
+    ['SET', 'kept', 1],
+    ['SET', 'large', 'x'.repeat(4 * 2 ** 20)],
+    ['WAITAOF', 1, 0, 0],
+  ]);
+  server.disk.fail('write', { path: '*.1.incr.aof', error: 'ENOSPC' });
+  await server.client.send('DEL', 'large');
+  await server.process.logged(/Background AOF rewrite finished successfully/);
+  await expect.poll(() => server.client.send('INCR', 'kept')).toBe(2);
+  expect(Number(await server.info('aof_current_size'))).toBeLessThan(1000);
+});
