@@ -31,10 +31,6 @@ export class DialectEvidence {
     this.#selectsOfEarlierFiles--;
   }
 
-  get commandFailed(): boolean {
-    return this.#commandFailed;
-  }
-
   get guessed(): boolean {
     return this.#selectsBeforeGuess >= 0;
   }

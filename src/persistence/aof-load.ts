@@ -39,8 +39,6 @@ export interface AofLoadDependencies {
   readonly loadTruncated: () => boolean;
   /** Leaves the files as they are: a torn tail is only skipped. */
   readonly isReadOnly: boolean;
-  /** This is a cluster's node with whole databases, which refuses some commands of a standalone server. */
-  readonly hasWholeSlots: boolean;
   /** aof-json-dialect */
   readonly jsonDialect: ModuleDialect | 'auto';
   /** Deletes everything that the files restore. */
@@ -51,10 +49,6 @@ export interface AofLoadDependencies {
 
 /** How long commands are replayed before clients are served again, in microseconds. */
 const SLICE_US = 2000;
-
-const REFUSED_IN_CLUSTER =
-  'The AOF has a command that a cluster refuses, such as SWAPDB or MOVE, so keys would be in the wrong database. Start the ' +
-  'server without cluster-enabled, and let BGREWRITEAOF finish. Then restart it as a node.';
 
 /** A loading step waits for the next event loop iteration (undefined), for the RDB part, or for a section (null: there is no more). */
 type Wait = undefined | Promise<RdbPart>;
@@ -121,11 +115,6 @@ function* loadAll(manifest: Manifest, deps: AofLoadDependencies, now: boolean): 
   try {
     const evidence = new DialectEvidence();
     const outcome = yield* read({ now, dialect: deps.jsonDialect, evidence });
-    // Only a standalone server's AOF has no offset.
-    if (deps.hasWholeSlots && evidence.commandFailed && native.aof.loadedOffset() < 0) {
-      log.warning(REFUSED_IN_CLUSTER);
-      return nothing('failed');
-    }
     if (hasFailed(outcome) || deps.jsonDialect !== 'auto' || !evidence.guessed)
       return { outcome, size, baseSize };
     if (!evidence.suggestsAnotherWriter) {

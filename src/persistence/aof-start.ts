@@ -4,7 +4,6 @@ import { toPath } from '../base/bytes.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import type { Config } from '../config/config.js';
-import { isAnyWhole } from '../config/databases.js';
 import type { NativeServer } from '../native/addon.js';
 import { AofFatal } from './aof-files.js';
 import {
@@ -57,7 +56,6 @@ export function loadDependencies(
     isReadOnly: false,
     appendfilename: config.str('appendfilename'),
     loadTruncated: () => mayTruncate && config.bool('aof-load-truncated'),
-    hasWholeSlots: config.bool('cluster-enabled') && isAnyWhole(config),
     jsonDialect: config.choice('aof-json-dialect'),
     clear: () => {
       slots.loadBegins();
