@@ -4,7 +4,7 @@
  *
  * The check passes once the node is at the place where it stored the keys (place.ts), and a member has answered that no other
  * process has its ID. It goes on for as long as the node has stored keys, because the original may have been down.
- * A node without a required place has only one round, and passes unless a member reports such a process.
+ * A node without a required place needs only the member's answer, which ends its check.
  */
 
 import type { ErrorBoundary } from '../base/error-boundary.js';
@@ -69,7 +69,7 @@ export class CloneCheck {
     }
     // Without a verdict, the node still links with those that have its current keys.
     deps.sockets.release();
-    if (deps.stored === null) return;
+    if (deps.stored === null && this.#state === 'passed') return;
     const next = deps.boundary.wrap(TASK, 'stop', () => this.#startRound());
     this.#timer = setTimeout(next, PAUSE[this.#state]).unref();
   }
@@ -83,10 +83,11 @@ export class CloneCheck {
     ]);
     const twin = inquiries.find(({ answer }) => answer?.twin !== undefined)?.answer?.twin;
     if (twin !== undefined) return { objection: `a member hears from its ID at ${twin}` };
-    if (stored === null) return 'passed';
-    const objection = isPending ? place.differenceFrom(stored) : null;
-    if (objection !== null) return { objection };
-    if (listed !== 'passed' && !place.hasNameOf(stored)) return listed;
+    if (stored !== null) {
+      const objection = isPending ? place.differenceFrom(stored) : null;
+      if (objection !== null) return { objection };
+      if (listed !== 'passed' && !place.hasNameOf(stored)) return listed;
+    }
     return inquiries.some(hasAnswered) ? 'passed' : 'unknown';
   }
 

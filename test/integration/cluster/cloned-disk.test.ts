@@ -125,13 +125,19 @@ test.each([
 });
 
 test('a password that only ACL rules have keeps out a clone, but not its original at a new address', async () => {
-  const { clone, run, names, original, keysOf, listing } = await startProduction('gossip cluster', 'bound');
+  const { clone, run, names, nodes, original, keysOf, listing } = await startProduction(
+    'gossip cluster',
+    'bound',
+  );
   const runWithAclFile = async (node: GroupNode, password: string) => {
     writeFileSync(join(node.directory, 'users.acl'), `user default on >${password} ~* &* +@all\n`);
     await run(node, password, '--requirepass', '', '--aclfile', 'users.acl');
   };
   const staging = await clone();
+  // The clone's first round gets no answer.
+  for (const node of nodes) await node.kill('SIGTERM');
   await runWithAclFile(staging, 'staging');
+  for (const node of [original, nodes[0]!, nodes[2]!]) await node.start();
   await staging.process!.logged(/may be a clone: a member hears from its ID/);
   expect(await opensBus(staging.busPort, 'production', staging.host)).toBe(false);
   expect(await listing()).not.toContain(staging.host);
