@@ -20,10 +20,10 @@ import {
   type PasswordSources,
   resolveDefaultPassword,
 } from './default-password.js';
-import { applyToStored } from './default-to-store.js';
+import { DefaultToStore } from './default-to-store.js';
 import { applyLine, parseAclFile } from './file.js';
 import { AclLog, type Refusal } from './log.js';
-import { NOPASS_CONFLICT, PASSWORD_LOG, passwordConflict, RIGHTS_NOT_STORED } from './password-texts.js';
+import { DEFAULT_NOT_STORED, NOPASS_CONFLICT, PASSWORD_LOG, passwordConflict } from './password-texts.js';
 import { checkRoleName, Role } from './role.js';
 import { hasSpaces, joinSelectors, RULE_ERRORS } from './rules.js';
 import type { RuleContext } from './selector.js';
@@ -78,11 +78,7 @@ export class Acl {
   readonly #subscribable = new Map<string, string>();
   #requirepass: string;
   #requirepassWins = false;
-  /**
-   * The default user for `acl-autosave`: as it would be without the CONFIG SET requirepass since the last ACL SAVE or CONFIG
-   * REWRITE. A restart brings back the `requirepass` of the configuration, and replicas and tools log in with that.
-   */
-  #defaultToStore: User;
+  #defaultToStore: DefaultToStore;
   /** Why the configuration's default user is not fit for use. */
   #passwordConflict: string | null = null;
   /** The configuration has a `user default` line. */
@@ -98,8 +94,8 @@ export class Acl {
     this.#requirepass = options.config.str('requirepass');
     this.#context = ruleContext(options.config, options.commands, (text) => options.log.warning(text));
     this.#file = new StoredUsers(options, this.#context);
-    this.#defaultToStore = this.#impliedDefault(this.#requirepass);
-    this.#put(this.#defaultToStore);
+    this.#put(this.#impliedDefault(this.#requirepass));
+    this.#defaultToStore = new DefaultToStore(this.#default);
   }
 
   get #default(): User {
@@ -136,7 +132,7 @@ export class Acl {
     if (this.#requirepassWins) return;
     const hasFile = config.str('aclfile') !== '';
     if (hasFile && config.bool('acl-autosave')) {
-      if (this.#default.describe() !== this.#defaultToStore.describe())
+      if (this.#default.describe() !== this.#defaultToStore.user.describe())
         log.warning(
           'acl-autosave does not store a change of requirepass. Run CONFIG REWRITE to keep the new password.',
         );
@@ -319,17 +315,11 @@ export class Acl {
       if (error !== null) return `Error in ACL SETUSER modifier '${rule}': ${RULE_ERRORS[error]}`;
     }
     this.#put(user);
-    const isStored = name !== DEFAULT_USER || this.#changeDefaultToStore(rules);
-    if (isStored) this.#autosaved?.changed(`user ${name}`, rules);
+    const toStore =
+      name === DEFAULT_USER ? this.#defaultToStore.apply(rules, user, this.#impliedDefault('')) : rules;
+    if (toStore !== null) this.#autosaved?.changed(`user ${name}`, toStore);
+    else if (this.#autosaved !== null) this.#options.log.warning(DEFAULT_NOT_STORED);
     return null;
-  }
-
-  /** Returns false if the rules have to wait for CONFIG REWRITE or ACL SAVE. */
-  #changeDefaultToStore(rules: readonly string[]): boolean {
-    const changed = applyToStored(this.#defaultToStore, rules, this.#default, this.#impliedDefault(''));
-    if (changed !== null) this.#defaultToStore = changed;
-    else if (this.#autosaved !== null) this.#options.log.warning(RIGHTS_NOT_STORED);
-    return changed !== null;
   }
 
   /** Null unless `acl-autosave` follows the changes of this ACL. */
@@ -418,10 +408,10 @@ export class Acl {
     this.#file.loaded(text, this.fileLines());
     // These passwords differ after CONFIG SET.
     const { nextPassword } = this.#file;
-    const next = this.#decide(this.#defaultToStore, 'acl-file', nextPassword, isStampOutdated);
+    const next = this.#decide(this.#defaultToStore.user, 'acl-file', nextPassword, isStampOutdated);
     if (next.winner === 'requirepass') {
-      this.#defaultToStore = this.#defaultToStore.withPassword(nextPassword);
-      if (!isStampOutdated) this.#file.defaultResolvesTo(`user ${this.#defaultToStore.describe()}`);
+      this.#defaultToStore = new DefaultToStore(this.#defaultToStore.user.withPassword(nextPassword));
+      if (!isStampOutdated) this.#file.defaultResolvesTo(`user ${this.#defaultToStore.user.describe()}`);
     }
     this.#applyDecision(this.#decide(this.#default, 'acl-file', this.#requirepass, isStampOutdated));
     return null;
@@ -445,7 +435,7 @@ export class Acl {
       if (!users.has(name)) this.remove(name);
     }
     for (const user of users.values()) this.#put(user);
-    this.#defaultToStore = line ?? this.#impliedDefault(this.#file.nextPassword);
+    this.#defaultToStore = new DefaultToStore(line ?? this.#impliedDefault(this.#file.nextPassword));
     return null;
   }
 
@@ -493,7 +483,7 @@ export class Acl {
       const hasNewRole = user.roles.some((name) => this.#roles.get(name) !== oldRoles.get(name));
       if (hasNewRole || user !== this.#users.get(user.name)) this.#put(user);
     }
-    this.#defaultToStore = this.#default;
+    this.#defaultToStore = new DefaultToStore(this.#default);
     return unreadable;
   }
 
@@ -521,14 +511,19 @@ export class Acl {
   /** Writes the ACL file. Returns false on failure, and logs the reason. */
   save(): boolean {
     if (!this.#file.save(this.fileLines())) return false;
-    this.#defaultToStore = this.#default;
+    this.#defaultToStore = new DefaultToStore(this.#default);
     return true;
   }
 
-  /** Whether the next start accepts this login, once the ACL file has been written. */
+  /** Whether the last write of the ACL file has left no change of this user out. */
+  isStored(name: string): boolean {
+    return !this.#file.lacks(`user ${name}`);
+  }
+
+  /** Whether the next start accepts this login, if the user is stored. */
   willAccept(name: string, password: string): boolean {
     if (name === DEFAULT_USER && this.#requirepassWins && password === this.#file.nextPassword) return true;
-    const user = name === DEFAULT_USER ? this.#defaultToStore : this.#users.get(name);
+    const user = name === DEFAULT_USER ? this.#defaultToStore.user : this.#users.get(name);
     return user?.enabled === true && (user.isOpen || user.hasPassword(password));
   }
 
@@ -538,12 +533,12 @@ export class Acl {
     return config.str('aclfile') !== '' && config.bool('acl-autosave');
   }
 
-  /** Writes the changes of users to the ACL file. Returns whether it has them all. */
-  autosave(): boolean {
-    if (!this.autosaves) return false;
-    const stored = this.#defaultToStore;
+  /** Writes the changes of users to the ACL file. */
+  autosave(): void {
+    if (!this.autosaves) return;
+    const stored = this.#defaultToStore.user;
     const live = `user ${this.#default.describe()}`;
-    return this.#file.update({
+    this.#file.update({
       lines: this.fileLines().map((line) => (line === live ? `user ${stored.describe()}` : line)),
       isDefaultImplied: this.#isImpliedBy(this.#file.nextPassword, stored),
     });
@@ -576,7 +571,9 @@ export class Acl {
 
   /** CONFIG REWRITE has succeeded. */
   configRewritten(): void {
-    this.#defaultToStore = this.#default;
+    const rules = this.#defaultToStore.rulesFor(this.#default);
+    if (rules.length > 0) this.#autosaved?.changed(`user ${DEFAULT_USER}`, rules);
+    this.#defaultToStore = new DefaultToStore(this.#default);
     if (this.#requirepassWins || this.#options.config.passwordArgument !== null) return;
     this.#file.nextPassword = this.configLines.omitsPassword() ? '' : this.#requirepass;
   }

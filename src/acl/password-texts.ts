@@ -36,5 +36,5 @@ export const passwordConflict = (file: string) =>
   `requirepass would have no effect, because the 'user default' line in ${file} has other passwords. ` +
   'Remove requirepass if those are valid. Otherwise replace them with its password, or remove the line.';
 
-export const RIGHTS_NOT_STORED =
-  'acl-autosave does not store this change of the default user, because a restart would give its rights to the login that CONFIG SET requirepass has replaced. Run CONFIG REWRITE to keep both.';
+export const DEFAULT_NOT_STORED =
+  'acl-autosave does not store this change of the default user, or any other since CONFIG SET requirepass, because they do not fit the login that a restart would bring back. Run CONFIG REWRITE to keep them and the password.';

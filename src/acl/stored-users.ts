@@ -2,8 +2,9 @@
  * A server's `aclfile`: the lines that it had when it was last loaded or written, and `acl-autosave`.
  *
  * An autosave replaces the lines of the users and roles that have changed since, and keeps every other line as it is in the file
- * now. If such a line has an edit that was not loaded, the commands' rules are applied to the edited line, so that neither change is
- * lost. The `user default` line is added once `requirepass` does not imply it, and is never removed.
+ * now. If a line has an edit that was not loaded, the commands' rules are applied to the edited line, so that neither change is lost.
+ * A command's rules wait until the file has them, even if they have not changed the live user.
+ * The `user default` line is added once `requirepass` does not imply it, and is never removed.
  */
 
 import { accessSync, constants, realpathSync } from 'node:fs';
@@ -56,10 +57,12 @@ export class StoredUsers {
   nextPassword: string;
   /** By subject. */
   #known = new Map<string, KnownLine>();
-  /** By subject: the rules of the commands since the last autosave. */
-  readonly #newRules = new Map<string, string[]>();
+  /** By subject: the rules of the commands that the file may lack. */
+  readonly #newRules = new Map<string, Set<string>>();
   /** The subjects that commands have deleted, until the file has lost their former lines. */
   readonly #deleted = new Set<string>();
+  /** The subjects whose changes the last autosave has left out. */
+  #unsaved: ReadonlySet<string> = new Set();
 
   constructor(
     private readonly deps: { readonly config: Config; readonly log: Log },
@@ -92,6 +95,7 @@ export class StoredUsers {
     this.#known = new Map();
     this.#newRules.clear();
     this.#deleted.clear();
+    this.#unsaved = new Set();
     for (const rules of lines) {
       const line = found.get(subjectOf(rules));
       if (line !== undefined) this.#known.set(subjectOf(rules), { text: line, rules });
@@ -105,11 +109,22 @@ export class StoredUsers {
 
   /** A command has applied these rules to a user or role. */
   changed(subject: string, rules: readonly string[]): void {
-    this.#newRules.set(subject, [...(this.#newRules.get(subject) ?? []), ...rules]);
+    const waiting = this.#newRules.get(subject) ?? new Set();
+    this.#newRules.set(subject, waiting);
+    // Only the last use of a rule counts, so repeated commands add nothing while the file is read-only.
+    for (const rule of rules) {
+      waiting.delete(rule);
+      waiting.add(rule);
+    }
   }
 
   deleted(subject: string): void {
+    this.#newRules.delete(subject);
     this.#deleted.add(subject);
+  }
+
+  lacks(subject: string): boolean {
+    return this.#unsaved.has(subject);
   }
 
   /** Writes every user, whatever the file has. Returns false on failure, and logs the reason. */
@@ -123,16 +138,17 @@ export class StoredUsers {
     return error === null;
   }
 
-  /** Writes the lines that have changed. Returns false on failure, and logs the reason. The next call then tries again. */
-  update(users: UsersToStore): boolean {
+  /** Writes the lines that have changed. A failure only warns, and the next call tries again. */
+  update(users: UsersToStore): void {
     const changes = this.#changesOf(users);
-    const failure = changes.size === 0 ? null : this.#write(changes);
-    this.#newRules.clear();
-    if (failure === null) return true;
+    this.#unsaved = new Set([...changes.keys(), ...this.#newRules.keys()]);
+    const failure = this.#unsaved.size === 0 ? null : this.#write(changes);
+    if (failure === null) return;
     const file = this.deps.config.str('aclfile');
-    const hasNewRules = [...changes].some(
-      ([subject, line]) => line === undefined || line.rules !== this.#known.get(subject)?.rules,
-    );
+    const hasNewRules = [...this.#unsaved].some((subject) => {
+      const line = changes.get(subject);
+      return line === undefined || line.rules !== this.#known.get(subject)?.rules;
+    });
     if (hasNewRules)
       this.deps.log.warning(
         `WARNING: A restart will undo the change of users, because it is not in ${file}. ${failure}.`,
@@ -141,7 +157,6 @@ export class StoredUsers {
       this.deps.log.notice(
         `The 'user default' line in ${file} is not stamped, so change its password together with requirepass. ${failure}.`,
       );
-    return false;
   }
 
   #changesOf({ lines, isDefaultImplied }: UsersToStore): Changes {
@@ -191,6 +206,11 @@ export class StoredUsers {
       const text = line && this.#textFor(subject, line, present.get(subject));
       if (text !== null) texts.set(subject, text);
     }
+    for (const subject of this.#unsaved) {
+      const found = present.get(subject);
+      const merged = found === undefined || changes.has(subject) ? null : this.#merged(subject, found);
+      if (merged !== null) texts.set(subject, merged);
+    }
     // A line that was not loaded may need a role that a command has deleted, or the other way round.
     const edited = withChanges(lines, texts);
     const kept = bySubject(edited);
@@ -202,15 +222,18 @@ export class StoredUsers {
     const failure = text === textOf(lines) ? null : this.#replace(text);
     if (failure !== null) return failure;
     const unsaved: string[] = [];
+    for (const subject of this.#unsaved) if (!changes.has(subject)) this.#newRules.delete(subject);
     for (const [subject, line] of changes) {
       if (!texts.has(subject) || (line === undefined && texts.get(subject) !== undefined)) {
         unsaved.push(subject);
         continue;
       }
+      this.#newRules.delete(subject);
       this.#deleted.delete(subject);
       if (line === undefined) this.#known.delete(subject);
       else this.#known.set(subject, line);
     }
+    this.#unsaved = new Set(unsaved);
     return unsaved.length === 0
       ? null
       : `For ${listSubjects(unsaved)}, the file has an edit that was not loaded. Keep that with ACL LOAD, or overwrite it with ACL SAVE`;
@@ -222,9 +245,18 @@ export class StoredUsers {
     if (found === known?.text || this.#deleted.has(subject)) return wanted.text;
     if (found === undefined) return null;
     if ([known?.rules, wanted.rules].includes(describeLine(found, this.context))) return wanted.text;
+    return this.#merged(subject, found);
+  }
+
+  /** The line `found` after the commands' rules. Null if there are none, or if it has an error. */
+  #merged(subject: string, found: string): string | null {
     const rules = this.#newRules.get(subject);
-    const merged = rules === undefined ? '' : describeLine(found, this.context, rules);
-    return merged === '' ? null : this.#stamped(merged);
+    if (rules === undefined) return null;
+    // The live user has the rules, and this line gives that user.
+    if (found === this.#known.get(subject)?.text) return found;
+    const merged = describeLine(found, this.context, [...rules]);
+    if (merged === '') return null;
+    return merged === describeLine(found, this.context) ? found : this.#stamped(merged);
   }
 
   #replace(text: string): string | null {

@@ -225,8 +225,12 @@ export function rewriteConfig(config: Config, options: RewriteOptions): string |
     if (errorCode(error) !== 'ENOENT') return strerror(error);
     old = '';
   }
+  return writeConfigFile(config, file, rewrittenText(config, old, options));
+}
+
+/** Replaces the file atomically. Returns why that failed, or null. */
+export function writeConfigFile(config: Config, file: string, text: string): string | null {
   const temporary = `${file}.${randomBytes(6).toString('hex')}`;
-  const text = rewrittenText(config, old, options);
   const access = { secret: configHasSecret(text), copyPosixAcl: openAddon().copyPosixAcl };
   const failure = replaceTextFile(file, text, { temporary, exclusive: true, access });
   if (failure === null) config.log('debug', `Rewritten config file (${file}) successfully`);

@@ -167,7 +167,10 @@ export class SharedUsers implements UsersHost {
 
   /** The controller's file has the shared users. */
   autosave(): void {
-    if (!this.isInUse && this.#deps.acl.autosave()) this.#storedLogin.followAclFile();
+    const { acl } = this.#deps;
+    if (this.isInUse || !acl.autosaves) return;
+    acl.autosave();
+    this.#storedLogin.followAclFile();
   }
 
   /** ACL SAVE. Returns false on failure, and logs the reason. */

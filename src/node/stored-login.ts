@@ -7,11 +7,16 @@ import type { Acl } from '../acl/acl.js';
 import { DEFAULT_USER } from '../acl/user.js';
 import type { Log } from '../base/log.js';
 import { type Config, findParameter } from '../config/config.js';
-import { rewriteConfig } from '../config/rewrite.js';
+import { replaceValues } from '../config/replace-values.js';
 
 export const LOGIN_PARAMETERS = ['primaryuser', 'primaryauth', 'requirepass'] as const;
 
-type Login = readonly [user: string, password: string];
+interface Login {
+  readonly user: string;
+  readonly password: string;
+  /** As a configuration would have them. */
+  readonly values: Readonly<Record<(typeof LOGIN_PARAMETERS)[number], string>>;
+}
 
 export class StoredLogin {
   /** That of the next start. Null until this start has decided its own. */
@@ -19,9 +24,17 @@ export class StoredLogin {
 
   constructor(private readonly deps: { readonly acl: Acl; readonly config: Config; readonly log: Log }) {}
 
+  /** A group derives `primaryauth` from `requirepass`. */
+  get #passwordParameter(): 'requirepass' | 'primaryauth' {
+    return this.deps.config.isDerived(findParameter('primaryauth')!) ? 'requirepass' : 'primaryauth';
+  }
+
   get #live(): Login {
     const { config } = this.deps;
-    return [config.str('primaryuser') || DEFAULT_USER, config.str('primaryauth')];
+    const [primaryuser, password] = [config.str('primaryuser'), config.str('primaryauth')];
+    const primaryauth = this.#passwordParameter === 'primaryauth' ? password : '';
+    const values = { primaryuser, primaryauth, requirepass: config.str('requirepass') };
+    return { user: primaryuser || DEFAULT_USER, password, values };
   }
 
   /** The next start would have the present login. */
@@ -29,19 +42,27 @@ export class StoredLogin {
     this.#stored = this.#live;
   }
 
-  /** Call it when the ACL file has the users. */
+  /** Call it after each attempt to write the ACL file. */
   followAclFile(): void {
     const { acl, config, log } = this.deps;
+    const [stored, live] = [this.#stored, this.#live];
     const isNode = config.str('failover-group') !== '' || config.bool('cluster-enabled');
-    if (!isNode || this.#stored === null || acl.willAccept(...this.#stored) || !acl.willAccept(...this.#live))
-      return;
-    // A group derives `primaryauth` from `requirepass`.
-    const name = config.isDerived(findParameter('primaryauth')!) ? 'requirepass' : 'primaryauth';
-    const only = LOGIN_PARAMETERS.filter((one) => one !== 'requirepass' || one === name);
-    const failure =
-      config.file === null ? 'there is no such file' : rewriteConfig(config, { ...acl.configLines, only });
-    this.record();
-    const reason = 'The ACL file no longer accepts the login that replicas would have after a restart';
+    if (!isNode || stored === null || !acl.isStored(stored.user) || !acl.isStored(live.user)) return;
+    if (acl.willAccept(stored.user, stored.password) || !acl.willAccept(live.user, live.password)) return;
+    const name = this.#passwordParameter;
+    const values = {
+      ...live.values,
+      requirepass: (name === 'requirepass' ? live : stored).values.requirepass,
+    };
+    const replacements = LOGIN_PARAMETERS.filter((one) => values[one] !== stored.values[one]).map((one) => ({
+      name: one,
+      // The file's `requirepass` wins over an outdated argument (default-password.ts).
+      from: one === 'requirepass' && config.passwordArgument !== null ? null : stored.values[one],
+      to: values[one],
+    }));
+    const failure = replaceValues(config, replacements);
+    this.#stored = { ...live, values: failure === null ? values : stored.values };
+    const reason = 'The ACL file no longer accepts the login that replicas had at the start';
     if (failure !== null) {
       log.warning(
         `WARNING: ${reason}, and ${name} could not be stored in the configuration file: ${failure}. Change ${name} before a restart.`,
@@ -49,7 +70,7 @@ export class StoredLogin {
       return;
     }
     log.notice(
-      `${reason}, so ${name} was stored in the configuration file. If an argument sets it, change that too.`,
+      `${reason}, so the configuration file has the present ${name}. If an argument or an included file sets it, change that too.`,
     );
     if (name !== 'requirepass') return;
     acl.configRewritten();

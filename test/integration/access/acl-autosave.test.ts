@@ -79,6 +79,45 @@ test("a command applies to an edit of the user's own line that was not loaded, s
   expect(logins).toEqual(['shop edited', 'shop fresh']);
 });
 
+test('a command that does not change the live user still applies to an edit of its line', async () => {
+  const { aclfile, run, loginsAfterCrash } = await start('user shop off >pw\n', 'requirepass own');
+  writeFileSync(aclfile, 'user shop on >pw\nuser default on >own >edited +@all\n');
+  await run('AUTH own', 'ACL SETUSER shop off', 'ACL SETUSER default resetpass >own');
+  expect(await loginsAfterCrash('shop pw', 'edited', 'own')).toEqual(['own']);
+});
+
+test("a command's rules outlast a failed write, and then apply to an edit", async () => {
+  const { aclfile, run, text, loginsAfterCrash } = await start(USERS);
+  rmSync(aclfile);
+  await run('ACL SETUSER shop resetpass >fresh');
+  writeFileSync(aclfile, 'user shop on >leaked ~* +@read +del\n');
+  await run('ACL SETUSER shop -get');
+  expect(text()).toContain('+del -get');
+  expect(await loginsAfterCrash('shop leaked', 'shop fresh')).toEqual(['shop fresh']);
+});
+
+test("CONFIG REWRITE puts the password into an edit of the default user's line", async () => {
+  const line = 'user default on >old >second ~* &* +@all';
+  const { aclfile, run, text, loginsAfterCrash } = await start(line, 'requirepass old');
+  writeFileSync(aclfile, `${line} -keys`);
+  await run('AUTH old', 'CONFIG SET requirepass new', 'CONFIG REWRITE');
+  expect(text()).toContain('-keys');
+  expect(await loginsAfterCrash('old', 'second', 'new')).toEqual(['new']);
+});
+
+test.each([
+  ['on >old ~* &* +@all', 'off', 'on'],
+  ['on >old ~* &* +@all -keys', 'off', 'on'],
+  ['on >old ~* &* +@all -keys', '-@write', '+set'],
+  ['on nopass ~* &* +@all', '>brief', '<brief'],
+])('after CONFIG SET requirepass, `%s` is not stored with %s but without %s', async (rules, ...changes) => {
+  const { run, loginsAfterCrash } = await start(`user default ${rules}\n`);
+  await run('AUTH default old', 'CONFIG SET requirepass new', 'ACL SETUSER admin on >pw +@all');
+  for (const rule of changes) await run('AUTH admin pw', `ACL SETUSER default ${rule}`);
+  expect(await loginsAfterCrash('default old')).toEqual(['default old']);
+  await run('AUTH default old', 'SET a 1');
+});
+
 test.each([
   ['removed', ''],
   ['invalid', 'user shop on +nothing\n'],

@@ -1,5 +1,5 @@
 /** Replicas log in after a restart, whichever commands have stored a new password (src/node/stored-login.ts). */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { lstatSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { GroupNode, groupNodes, groupOptions, settled } from '../../support/group.js';
@@ -68,11 +68,68 @@ test.each([
   configure(node, COPIER);
   node.password = 'old';
   await node.start(['--cluster-enabled', isCluster]);
-  const settings = () => readFileSync(node.config!, 'latin1').replace('"copier"', 'copier').trim();
+  const settings = () => readFileSync(node.config!, 'latin1').trim();
   await run(node, ['CONFIG SET maxmemory 1gb', 'ACL SETUSER copier >new', NEW_PRIMARYAUTH]);
   expect(settings()).toBe(SETTINGS + COPIER);
   await run(node, ['ACL SETUSER copier <old']);
   expect(settings()).toBe(SETTINGS + expected);
+});
+
+const ROTATION = ['ACL SETUSER copier >new', NEW_PRIMARYAUTH, 'ACL SETUSER copier <old'];
+
+async function clusterNode(settings: string) {
+  const node = await GroupNode.create();
+  configure(node, settings);
+  node.password = 'old';
+  writeFileSync(join(node.directory, 'login.conf'), COPIER);
+  return {
+    node,
+    start: (...options: string[]) => node.start(['--cluster-enabled', 'yes', ...options]),
+    text: () => readFileSync(node.config!, 'latin1'),
+  };
+}
+
+test.each([
+  { source: 'an included file', settings: (node: GroupNode) => `include ${node.directory}/login.conf` },
+  {
+    source: 'an argument',
+    settings: () => 'requirepass old\nprimaryuser copier',
+    options: ['--primaryauth', 'old'],
+  },
+  { source: 'an edit', settings: () => COPIER, edited: COPIER.replace('auth old', 'auth staged') },
+])('the password of $source is not overridden', async ({ settings, options = [], edited }) => {
+  const { node, start, text } = await clusterNode('');
+  configure(node, settings(node));
+  await start(...options);
+  if (edited !== undefined) configure(node, edited);
+  const before = text();
+  await run(node, [...ROTATION, 'ACL SAVE']);
+  await node.process!.logged(/or an edit sets primaryauth\. Change primaryauth before a restart/);
+  expect(text()).toBe(before);
+});
+
+test("a link stays a link, the file's other lines stay as they are, and each rotation is stored", async () => {
+  const { node, start, text } = await clusterNode(
+    'requirepass old\n\n\n  masteruser copier\r\nMasterAuth old',
+  );
+  renameSync(node.config!, `${node.config}.target`);
+  symlinkSync(`${node.config}.target`, node.config!);
+  await start();
+  const before = text();
+  await run(node, ROTATION);
+  await run(node, ['ACL SETUSER copier >third <new', 'CONFIG SET primaryauth third']);
+  expect(lstatSync(node.config!).isSymbolicLink()).toBe(true);
+  expect(text()).toBe(before.replace('MasterAuth old', 'primaryauth "third"'));
+});
+
+test("the login is stored although another user's change is not", async () => {
+  const { node, start, text } = await clusterNode(COPIER);
+  await start();
+  await run(node, ['ACL SETUSER gone']);
+  configure(node, COPIER);
+  await run(node, ['ACL SETUSER gone on', ...ROTATION]);
+  await node.process!.logged(/For user gone, the file has an edit/);
+  expect(text()).toContain('primaryauth "new"');
 });
 
 test('a node without a configuration file names the parameter to change', async () => {
