@@ -1,11 +1,13 @@
 /** Starts that change which databases are whole, and growing a server or a group into a cluster. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { type Member, memberOptions } from '../../support/cluster.js';
 import { say } from '../../support/database-ports.js';
 import { groupNodes, startGroup } from '../../support/group.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
 import { infoField } from '../../support/replication.js';
-import { RespError } from '../../support/resp-client.js';
+import { commandText, RespError } from '../../support/resp-client.js';
 import { addressOf, startNode, tool } from '../../support/tool-cluster.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 import { DURABLE, inDatabase, wholeOptions } from '../../support/whole-databases.js';
@@ -146,6 +148,41 @@ test.each(['AOF', 'journal', "group's AOF"])(
     expect(await say(client, 'SWAPDB 2 3')).toEqual(['-ERR SWAPDB is not allowed in cluster mode']);
   },
 );
+
+test('a new node keeps a journal that deletes compaction rules between slots', async () => {
+  const [node] = await groupNodes(1);
+  const options = ['--save', '3600 1', '--enable-debug-command', 'yes'];
+  await node!.start(options);
+  const replies = await say(
+    await node!.connect(),
+    ...['a', 'b', 'c', 'd'].map((key) => `TS.CREATE ${key}`),
+    ...['TS.CREATERULE a b AGGREGATION sum 10', 'TS.DELETERULE a b'],
+    ...['TS.CREATERULE c d AGGREGATION sum 10', 'RENAME c e', 'TS.DELETERULE e d'],
+    ...['SELECT 7', 'SET k v'],
+  );
+  expect(new Set(replies)).toEqual(new Set(['OK']));
+  const digest = await node!.send('DEBUG', 'DIGEST');
+  await node!.kill();
+  await node!.start([...options, '--cluster-enabled', 'yes', ...wholeOptions()]);
+  expect(await node!.send('DEBUG', 'DIGEST')).toBe(digest);
+});
+
+test("a new node replays the commands of another server's AOF that reach other slots", async () => {
+  const dir = temporaryDirectory();
+  const commands = ['RPUSH l 1 2', 'MSET w1 9 w2 3', 'SORT l BY w* GET w* STORE sorted', 'TS.ADD t 1 5'];
+  writeFileSync(
+    join(dir, 'appendonly.aof'),
+    commands.map((line) => commandText(...line.split(' '))).join(''),
+  );
+  const { start } = await directory(dir);
+  const { client } = await start(
+    ...wholeOptions(),
+    ...['--cluster-require-full-coverage', 'no', '--ts-compaction-policy', 'sum:1M:1d'],
+  );
+  await expect
+    .poll(() => say(client, 'LRANGE sorted 0 -1', 'TS.GET t', 'EXISTS t_SUM_60000'))
+    .toEqual([['3', '9'], [1, '5'], 1]);
+});
 
 test('a node without slots and other nodes may change its whole databases', async () => {
   const { start } = await directory();

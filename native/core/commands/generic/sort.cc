@@ -33,9 +33,11 @@ struct SortOptions {
   }
 };
 
-// In cluster mode, patterns may only lead to keys of the slot that is being sorted.
+// In cluster mode, patterns may only lead to keys of the slot that is being sorted. A file may be from
+// the server's time as a standalone one.
 bool slot_allowed(const Call& call, Slice pattern, const char* option) {
-  if (!call.ks().clustered() || pattern_slot(call, pattern) == call.key(1).slot) return true;
+  if (!call.ks().clustered() || call.execution.origin == Origin::kFile) return true;
+  if (pattern_slot(call, pattern) == call.key(1).slot) return true;
   call.reply().errorf(
       "ERR %s option of SORT denied in Cluster mode when keys formed by the pattern may be in different "
       "slots.",

@@ -183,18 +183,24 @@ bool ts_createrule_command(const Call& call) {
   return reply_ok(call);
 }
 
+// A node's file may be from its time as a standalone server, whose rules could join any two keys.
+bool may_replay_across_slots(const Call& call) {
+  return call.execution.origin == Origin::kFile && call.ks().clustered();
+}
+
 bool ts_deleterule_command(const Call& call) {
   KeyWriter source = write_key(call, 1);
   const Series* const series = require(call, source.entry());
   if (series == nullptr) return false;
   const Rule* const rule = series->rule_for(call.arg(2));
-  if (rule == nullptr || !is_linked(call, *source.entry(), *rule))
+  if (!may_replay_across_slots(call) && (rule == nullptr || !is_linked(call, *source.entry(), *rule)))
     return fail(call, "compaction rule does not exist");
   std::erase_if(as_series(source.edit()).rules,
                 [&](const Rule& one) { return one.destination.slice() == call.arg(2); });
   source.changed(kNotifyGeneric, "ts.deleterule:src");
   source.finish();
   KeyWriter destination = write_key(call, 2);
+  if (require(call, destination.entry()) == nullptr) return false;
   as_series(destination.edit()).source.clear();
   destination.changed(kNotifyGeneric, "ts.deleterule:dest");
   return reply_ok(call);
@@ -210,7 +216,8 @@ bool create_for_sample(const Call& call, KeyWriter& key, int from) {
   if (rules.size() > Series::kMaxRules) return fail(call, "ts-compaction-policy has too many rules");
   for (const DefaultRule& wanted : rules) {
     const Slice name = wanted.rule.destination.slice();
-    if (call.ks().ref(call.client.db, name).slot != call.ks().ref(call.client.db, key.name()).slot)
+    if (!may_replay_across_slots(call) &&
+        call.ks().ref(call.client.db, name).slot != call.ks().ref(call.client.db, key.name()).slot)
       return fail(call, "in a cluster, ts-compaction-policy needs a key with a hash tag");
     if (!check_linked_key(call, name, kKeyInsert)) return false;
   }
