@@ -56,11 +56,17 @@ export async function copyDatabaseSetup(
     commands.push(['CONFIG', 'SET', setting, ''], ['CONFIG', 'SET', setting, value]);
     copied.push(setting);
   }
-  const users = await missingUsers(model, node).catch((error: unknown) => {
+  const { users, lenient } = await compareLogins(model, node).catch((error: unknown) => {
     if (!(error instanceof NodeError)) throw error;
     report.warning(`${name} does not get the cluster's users: ${error.message}`);
-    return [];
+    return NO_DIFFERENCE;
   });
+  // Either side may be the outdated one, so neither is overwritten.
+  if (lenient.length > 0)
+    throw new NodeError(
+      name,
+      `it accepts logins that ${model.name} refuses: ${printable(lenient.join(', '))}. Make these equal on all nodes first.`,
+    );
   if (users.length > 0) {
     report.line(`${name} gets ${printable(users.map(({ kind, id }) => `${kind} ${id}`).join(', '))}`);
     commands.push(...users.map(({ kind, id, rules }) => ['ACL', `SET${kind}`, id, ...rules]));
@@ -79,21 +85,46 @@ export async function copyDatabaseSetup(
   }
 }
 
+interface LoginDifference {
+  /** The roles and then the users that only the model has. */
+  readonly users: readonly { kind: string; id: string; rules: string[] }[];
+  /** The users as whom the node accepts a password that the model refuses. */
+  readonly lenient: readonly string[];
+}
+
+const NO_DIFFERENCE: LoginDifference = { users: [], lenient: [] };
+
+/** The hashes of a user's passwords, or `nopass`. None if it is off or does not exist. */
+function passwordsOf(definition = ''): string[] {
+  const rules = definition.split(' ');
+  return rules.includes('on') ? rules.filter((rule) => rule === 'nopass' || rule.startsWith('#')) : [];
+}
+
 /**
- * The roles and then the users that only `model` has, if there are whole databases, whose applications log in on whichever node
- * has the data. Shared users reach the node when it joins. @throws NodeError
+ * The applications of whole databases log in on whichever node has the data. Shared users reach the node when it joins.
+ * @throws NodeError
  */
-async function missingUsers(
-  model: Member,
-  node: Member,
-): Promise<{ kind: string; id: string; rules: string[] }[]> {
-  if ((await readWholeLayout([model])) === null) return [];
+async function compareLogins(model: Member, node: Member): Promise<LoginDifference> {
+  if ((await readWholeLayout([model])) === null) return NO_DIFFERENCE;
   if (parseInfo(`${await model.connection.request(['INFO', 'users'])}`).shared_users === 'in-force')
-    return [];
+    return NO_DIFFERENCE;
   const present = await readUsers(node.connection);
-  return ((await model.connection.ask(['ACL', 'LIST'])) as string[])
+  const wanted = ((await model.connection.ask(['ACL', 'LIST'])) as string[])
     .sort()
     .map((line) => line.split(' ') as [string, string, ...string[]])
-    .map(([kind, id, ...rules]) => ({ kind, id, rules }))
-    .filter(({ kind, id }) => !present.has(`${kind} ${id}`));
+    .map(([kind, id, ...rules]) => ({ kind, id, rules }));
+  const accepted = new Map(
+    wanted.map(({ kind, id, rules }) => [`${kind} ${id}`, passwordsOf(rules.join(' '))]),
+  );
+  const isLenient = (subject: string): boolean => {
+    const passwords = accepted.get(subject) ?? [];
+    return (
+      !passwords.includes('nopass') &&
+      passwordsOf(present.get(subject)).some((one) => !passwords.includes(one))
+    );
+  };
+  return {
+    users: wanted.filter(({ kind, id }) => !present.has(`${kind} ${id}`)),
+    lenient: [...present.keys()].filter(isLenient),
+  };
 }

@@ -12,15 +12,21 @@ import { NodeError } from '../errors.js';
 interface Eviction {
   /** Those in `noeviction-databases`. */
   readonly listed: readonly number[];
-  readonly hasPolicy: boolean;
+  readonly policy: string;
 }
 
 async function readEviction(connection: Requester): Promise<Eviction> {
   const info = parseInfo(String(await connection.ask(['INFO', 'memory'])));
-  return { listed: protectedDatabases(info), hasPolicy: info.maxmemory_policy !== 'noeviction' };
+  return { listed: protectedDatabases(info), policy: info.maxmemory_policy ?? '' };
 }
 
-const evicts = ({ listed, hasPolicy }: Eviction, db: number): boolean => hasPolicy && !listed.includes(db);
+const [NO_KEYS, EXPIRING_KEYS, ALL_KEYS] = [0, 1, 2];
+
+/** The keys of a database that can be evicted. A higher value includes the lower ones. */
+function evictable({ listed, policy }: Eviction, db: number): number {
+  if (policy === 'noeviction' || listed.includes(db)) return NO_KEYS;
+  return policy.startsWith('volatile-') ? EXPIRING_KEYS : ALL_KEYS;
+}
 
 /** The users and roles that may reach one of the databases. A selector or a role can add databases to those of `db=`. */
 function withAccess(definitions: Definitions, databases: readonly number[]): Definitions {
@@ -66,8 +72,13 @@ export async function compareShards(
         (db) => !isWholeDatabase(layout?.firstWhole ?? NO_WHOLE_DATABASE, db) && !target.listed.includes(db),
       );
       if (spread.length > 0) warnings.add(unprotected(spread));
-      const whole = moved.filter((db) => !evicts(source, db) && evicts(target, db));
-      if (whole.length > 0) obstacles.add(unprotected(whole));
+      const exposed = moved.filter((db) => evictable(target, db) > evictable(source, db));
+      const kept = exposed.filter((db) => evictable(source, db) === NO_KEYS);
+      if (kept.length > 0) obstacles.add(unprotected(kept));
+      else if (exposed.length > 0)
+        obstacles.add(
+          `${from} evicts only keys with a TTL from database ${formatSlots(exposed)}, but ${to} evicts any key. Give it the same maxmemory-policy first.`,
+        );
     }
     if (moved.length === 0) continue;
 

@@ -100,6 +100,8 @@ test('a whole database moves only to a shard with its users, functions and prote
   expect(await move(1)).toContain('never evicts from database 2, but');
   await source.client.send('CONFIG', 'SET', 'noeviction-databases', '', 'maxmemory-policy', 'noeviction');
   expect(await move(1)).toContain('never evicts from database 2, but');
+  await source.client.send('CONFIG', 'SET', 'maxmemory-policy', 'volatile-lru');
+  expect(await move(1)).toContain('evicts only keys with a TTL from database 2, but');
   expect(await slotCount(source)).toBe(8192);
   await target.client.send('CONFIG', 'SET', 'noeviction-databases', '2');
   await move(0);
@@ -123,6 +125,25 @@ test('form completes a grown server that has no keys left, and gives new nodes i
   const setup = ({ client }: Member) => say(client, 'ACL LIST', 'CONFIG GET noeviction-databases');
   expect(await setup(added)).toEqual(await setup(first));
   expect(await added.client.send('AUTH', 't2', 'pw')).toBe('OK');
+});
+
+test('a node that accepts a revoked password or a removed user does not join', async () => {
+  const start = () => startNode(...wholeOptions(), '--repl-diskless-sync-delay', '0');
+  const [first, added] = [await start(), await start()];
+  await say(first.client, 'ACL SETUSER t1 on >new >next db=1', 'ACL SETUSER t2 off >pw db=2');
+  await say(
+    added.client,
+    ...['t1 on >old db=1', 't2 on >pw db=2', 't3 on nopass db=3'].map((user) => `ACL SETUSER ${user}`),
+  );
+  const form = (code: number) => tool(code, 'form', addressOf(first), addressOf(added), '--replicas', 1);
+  const refusal = `accepts logins that ${addressOf(first)} refuses: user t1, user t2, user t3.`;
+  expect(await form(1)).toContain(refusal);
+  await say(first.client, 'CLUSTER ADDSLOTSRANGE 0 16383');
+  await expect.poll(() => first.client.send('SET', 'k', 'v')).toBe('OK');
+  expect(await form(1)).toContain(refusal);
+  expect(await tool(1, 'add-node', addressOf(added), addressOf(first), '--replica')).toContain(refusal);
+  await say(added.client, 'ACL SETUSER t1 resetpass >new', 'ACL DELUSER t2', 'ACL SETUSER t3 off');
+  await form(0);
 });
 
 test('form gives all nodes the setup of a first node that has no slots', async () => {
