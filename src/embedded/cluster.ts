@@ -78,18 +78,19 @@ export class EmbeddedCluster {
 
   /** As EmbeddedServer.call() on the first node that answers, following MOVED redirects. */
   async call<Reply = CommandReply>(command: string, ...args: CommandArgument[]): Promise<Reply> {
-    let server = this.servers.find((one) => one.address !== undefined && answers(one));
-    for (let redirects = 0; server !== undefined; redirects++) {
-      try {
-        return await this.#selection.call<Reply>(server, command, args);
-      } catch (error) {
-        const message = error instanceof ReplyError ? asRedirection(error.message) : '';
-        if (!message.startsWith('MOVED ') || redirects === MAX_REDIRECTS) throw error;
-        const port = Number(message.split(':').at(-1));
-        server = this.servers.find(({ address }) => address?.port === port);
-      }
-    }
-    throw closedError();
+    const serverWith = (isWanted: (server: EmbeddedServer) => boolean): EmbeddedServer => {
+      const server = this.servers.find(isWanted);
+      if (server === undefined) throw closedError();
+      return server;
+    };
+    let redirects = 0;
+    const first = serverWith((one) => one.address !== undefined && answers(one));
+    return this.#selection.call<Reply>(first, command, args, (error) => {
+      const message = error instanceof ReplyError ? asRedirection(error.message) : '';
+      if (!message.startsWith('MOVED ') || redirects++ === MAX_REDIRECTS) throw error;
+      const port = Number(message.split(':').at(-1));
+      return serverWith(({ address }) => address?.port === port);
+    });
   }
 
   /** Closes every node and discards the data. */

@@ -182,4 +182,18 @@ test("a SELECT of the cluster's call() holds on every node", async () => {
     await cluster.call('SELECT', db);
     expect([await cluster.call('INCR', 'a'), await cluster.call('INCR', 'b')]).toEqual([1, 1]);
   }
+  // Calls that are not awaited are redirected after later ones have selected another database.
+  const calls = [1, 2, 3, 99, 0].flatMap((db) => [
+    cluster.call('SELECT', db).catch(() => 'refused'),
+    ...['a', 'b'].map((key) => cluster.call('INCR', key)),
+  ]);
+  expect(await Promise.all(calls)).toEqual(
+    [
+      ['OK', 2, 2],
+      ['OK', 2, 2],
+      ['OK', 2, 2],
+      ['refused', 3, 3],
+      ['OK', 2, 2],
+    ].flat(),
+  );
 });
