@@ -1,6 +1,6 @@
 /**
  * Saves what a target holds before a transfer deletes any of it. The copy is a backup, so `kvasir backup restore` puts it back.
- * See docs/reference/undo.md.
+ * See "Undo an import or a restore" in docs/reference/import.md.
  */
 
 import { randomBytes } from 'node:crypto';
