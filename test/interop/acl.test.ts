@@ -270,6 +270,15 @@ test.skipIf(binary === undefined)('random rules have the same effect on both ser
     const [got, expected] = await Promise.all([ours.pipeline(commands), theirs.pipeline(commands)]);
     for (const [i, command] of commands.entries()) {
       const context = `step ${step}: ${JSON.stringify(command)} after ${JSON.stringify(setuser)} for ${shown(expected[commands.indexOf(setuser) + 1])}`;
+      // A sync would give a user with `db=` every database, so Kvasir also refuses that (databases/channels.test.ts).
+      const isSync = command[1] === 'DRYRUN' && /^p?sync$/.test(command[3]!);
+      if (isSync && /\b(db=|resetdbs)/.test(shown(expected[commands.indexOf(setuser) + 1]))) {
+        expect(
+          [expected[i], `User u has no permissions to run the '${command[3]}' command`],
+          context,
+        ).toContainEqual(got[i]);
+        continue;
+      }
       // Valkey 9.2 added the last field.
       const added = command[1] === 'GETUSER' && expected[i] !== null;
       expect(got[i], context).toEqual(added ? [...(expected[i] as RespValue[]), 'roles', []] : expected[i]);
