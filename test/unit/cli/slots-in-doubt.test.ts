@@ -14,7 +14,8 @@ async function run(reports: number, command: string, ...options: string[]) {
   const answer = (request: string): string => {
     if (request.includes('NODES')) return 'a 127.0.0.1:1@2 myself,master - 0 0 1 connected 0-16383';
     if (/CLUSTER.*INFO/s.test(request)) return `cluster_slots_in_doubt:${left-- > 0 ? 3 : 0}`;
-    if (!/server|keyspace|replication|backup|database-maxmemory/.test(request)) unexpected.push(request);
+    if (!/server|keyspace|persistence|replication|backup|database-maxmemory/.test(request))
+      unexpected.push(request);
     return '';
   };
   const server = createServer((socket) =>
