@@ -381,30 +381,12 @@ size_t Listpack::erase_equal(const ListpackNeedle& needle, size_t limit, bool la
     for (Pos at = first(); at != kNone; at = next(at)) all += equals(at, needle) ? 1 : 0;
     pass = all > limit ? all - limit : 0;
   }
-  size_t removed = 0;
-  Pos to = kHeader;    // where the next run goes
-  Pos from = kHeader;  // where it starts now
-  const auto move_run = [&](Pos end) {
-    if (to != from) memmove(p_ + to, p_ + from, end - from);
-    to += end - from;
-  };
-  Pos at = kHeader;
-  for (Pos behind; p_[at] != kEnd && (limit == 0 || removed < limit); at = behind) {
-    behind = at + element_bytes(at);
-    if (!equals(at, needle)) continue;
-    if (pass > 0) {
-      pass--;
-      continue;
-    }
-    move_run(at);
-    from = behind;
-    removed++;
-  }
-  if (removed == 0) return 0;
-  move_run(static_cast<Pos>(bytes()));
-  shrink_to(to);
-  count_changed(-static_cast<int64_t>(removed));
-  return removed;
+  return erase_if(limit == 0 ? SIZE_MAX : limit, [&](Pos at) {
+    if (!equals(at, needle)) return false;
+    if (pass == 0) return true;
+    pass--;
+    return false;
+  });
 }
 
 void Listpack::append_all(const Listpack& other) {

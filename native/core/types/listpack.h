@@ -199,6 +199,30 @@ class Listpack : public ListpackView {
   // Removes the first (or last) `limit` elements that equal the needle; 0 means all. Returns the number
   // removed.
   size_t erase_equal(const ListpackNeedle& needle, size_t limit, bool last_ones);
+  // Removes the first `limit` elements for which matches(Pos) holds, and returns their number. `matches` may
+  // read only the element that it is given.
+  template <class F>
+  size_t erase_if(size_t limit, const F& matches) {
+    size_t removed = 0;
+    Pos to = kHeader;    // where the next run goes
+    Pos from = kHeader;  // where it starts now
+    const auto move_run = [&](Pos end) {
+      if (to != from) memmove(p_ + to, p_ + from, end - from);
+      to += end - from;
+    };
+    for (Pos at = kHeader, behind = at; p_[at] != kEnd && removed < limit; at = behind) {
+      behind = at + element_bytes(at);
+      if (!matches(at)) continue;
+      move_run(at);
+      from = behind;
+      removed++;
+    }
+    if (removed == 0) return 0;
+    move_run(static_cast<Pos>(bytes()));
+    shrink_to(to);
+    count_changed(-static_cast<int64_t>(removed));
+    return removed;
+  }
   // Appends copies of the elements of `other`.
   void append_all(const Listpack& other);
   // Grows the allocation to at least `total` bytes.

@@ -108,6 +108,30 @@ struct SparsePlace {
   size_t index = 0;  // of its first register
 };
 
+// A place shortly before the run that holds the register, or the first run. Reads eight runs at once where
+// all have one byte.
+SparsePlace place_before(const String& s, size_t index) {
+  constexpr uint64_t kEachByte = 0x0101010101010101, kEvenBytes = 0x00ff00ff00ff00ff;
+  SparsePlace before, last, place;
+  while (place.index <= index && place.at + sizeof(uint64_t) <= s.size) {
+    before = last;
+    last = place;
+    uint64_t runs = 0;
+    memcpy(&runs, s.data + place.at, sizeof runs);
+    const uint64_t values = runs >> 7 & kEachByte;
+    if ((runs >> 6 & kEachByte & ~values) != 0) {
+      SparseRun run{};
+      read_run(s, place.at, &run);
+      place = {place.at + run.bytes, place.index + run.length};
+      continue;
+    }
+    const uint64_t lengths = (runs & ~(values * 0xfc)) + kEachByte;
+    const uint64_t pairs = (lengths & kEvenBytes) + (lengths >> 8 & kEvenBytes);
+    place = {place.at + sizeof runs, place.index + (pairs * 0x0001000100010001 >> 48)};
+  }
+  return before;
+}
+
 // `from` is before the run that holds the register, or at the first run. It advances to a place that is
 // so for any later register.
 Change raise_sparse(String& s, size_t index, uint8_t value, size_t sparse_max_bytes, SparsePlace* from) {
@@ -242,8 +266,9 @@ Register register_of(Slice element) {
 
 Change add(String& s, Slice element, size_t sparse_max_bytes) {
   const auto [index, value] = register_of(element);
-  SparsePlace from;
-  return raise(s, index, value, sparse_max_bytes, &from);
+  if (encoding_of(s.slice()) == Encoding::kDense) return raise_dense(registers_of(s), index, value);
+  SparsePlace from = place_before(s, index);
+  return raise_sparse(s, index, value, sparse_max_bytes, &from);
 }
 
 void raise_all(String& s, const uint8_t* raw, size_t sparse_max_bytes) {

@@ -181,18 +181,13 @@ void set_pop(Collection* c, const EncodingLimits& limits, Rng& rng, size_t n, F&
   if (n == 1) return set_pop(c, rng, f);
   Selection chosen(&rng, n, size);
   if (c->encoding == Encoding::kListpack) {
-    Listpack before(c->data);
-    Listpack rest = Listpack::make();
-    set_for_each(*c, [&](const SetItem& item) {
-      if (chosen.next()) {
-        f(item);
-      } else {
-        item.is_int ? rest.append_int(item.number) : rest.append(item.text);
-      }
+    Listpack lp(c->data);
+    lp.erase_if(n, [&](Listpack::Pos at) {
+      if (!chosen.next()) return false;
+      f(lp.get(at));
       return true;
     });
-    before.destroy();
-    c->data = rest.data();
+    c->data = lp.data();
   } else if (c->encoding == Encoding::kIntset) {
     Intset s(c->data);
     s.retain([&](int64_t v) {
