@@ -253,11 +253,12 @@ TEST(alloc_alignment_and_sizes) {
     const auto at = reinterpret_cast<uintptr_t>(p);
     CHECK_EQ(at % 8, 0u);
     if (n != 0 && n % 16 == 0) CHECK_EQ(at % 16, 0u);
-    if (n != 0 && n % 64 == 0) CHECK_EQ(at % 64, 0u);
+    if (n >= 64 && (n & (n - 1)) == 0) CHECK_EQ(at % 64, 0u);
     CHECK(mem_usable(p) >= n);
 #ifdef KVASIR_SLABS
     CHECK_EQ(mem_usable(p), mem_good_size(n));
     CHECK(n <= 128 || mem_usable(p) <= n + n / 7);
+    CHECK(n > 1024 || mem_usable(p) < n + 32);
 #endif
     memset(p, 0xa5, n);
     mem_free(p);

@@ -28,8 +28,8 @@ inline constexpr size_t kMaxSlabObject = 8192;
 #endif
 
 // Never returns nullptr: without memory the process logs the cause and aborts, as Valkey does. Alignment is 8
-// at least, 16 for class sizes that are multiples of 16, 64 for multiples of 64; a size that is a multiple of
-// 64 gets such a class. Outside the slabs it is 16.
+// at least, 16 for sizes that are multiples of 16, and 64 for powers of two from 64 on. Outside the slabs it
+// is 16.
 void* mem_alloc(size_t size);
 void* mem_calloc(size_t size);
 // Allocates 64 bytes from one of two separate sets of slabs. Objects that will be freed together, such as the

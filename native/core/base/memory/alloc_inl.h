@@ -24,22 +24,20 @@ namespace kvasir::alloc_detail {
 
 inline constexpr unsigned kSlabShift = 16;
 inline constexpr unsigned kClassBits = 7;  // bits of a slab's tag that hold the size class
-inline constexpr unsigned kClasses = 73;
+inline constexpr unsigned kClasses = 113;
 inline constexpr unsigned kSecondLine = kClasses - 1;  // the second 64-byte class, used by mem_alloc_line()
 inline constexpr unsigned kCacheMax = 64;
 
-// The size classes. Up to 128 bytes they are 8 bytes apart. Up to 2 KiB there are eight between consecutive
-// powers of two. Above that, they are the largest sizes that fit 31, 30, ... 8 times into a 64 KiB slab. From
-// 512 on all are multiples of 64; below that, every multiple of 64 is a class.
+// The size classes. They are 8 bytes apart up to 128, 16 up to 512, and 32 up to 1 KiB. Above that, they are
+// the largest multiples of 16 that fit 63, 62, ... 8 times into a 64 KiB slab. Finer ones would only leave
+// more of the slab unused.
 inline constexpr std::array<uint16_t, kClasses> kClassSize = [] {
   std::array<uint16_t, kClasses> size{};
   unsigned n = 0;
   for (unsigned s = 8; s <= 128; s += 8) size[n++] = static_cast<uint16_t>(s);
-  for (unsigned top = 256; top <= 2048; top *= 2) {
-    for (unsigned s = top / 2 + top / 16; s <= top; s += top / 16) size[n++] = static_cast<uint16_t>(s);
-  }
-  for (unsigned objects = 31; objects >= 8; objects--) {
-    size[n++] = static_cast<uint16_t>((1u << kSlabShift) / objects / 64 * 64);
+  for (unsigned s = 144; s <= 1024; s += s < 512 ? 16 : 32) size[n++] = static_cast<uint16_t>(s);
+  for (unsigned objects = 63; objects >= 8; objects--) {
+    size[n++] = static_cast<uint16_t>((1u << kSlabShift) / objects / 16 * 16);
   }
   size[kSecondLine] = 64;
   return size;
