@@ -48,7 +48,7 @@ struct Node {
     size_t n = 0;
     uint64_t cursor = 0;
     do {
-      cursor = db.scan(KeyIndex::kAll, cursor, 0, Database::kSlots - 1, false, [&](const Entry*) { n++; });
+      cursor = db.scan(cursor, 0, Database::kSlots - 1, [&](const Entry*) { n++; });
     } while (cursor != 0);
     return n;
   }

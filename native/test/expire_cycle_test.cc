@@ -3,7 +3,6 @@
 #include <string>
 
 #include "check.h"
-#include "keyspace/dict_upkeep.h"
 #include "keyspace/key_helpers.h"
 
 using namespace kvasir;
@@ -84,8 +83,7 @@ TEST(stays_with_a_database_while_much_of_it_is_due) {
   f.fill(0, 10000, 1);
   f.ks.now_ms += 2;
   f.cycle.begin(10);
-  // What is left is in a table too empty to be walked, until it has shrunk.
-  CHECK(f.ks.db(0).size() < 1000U);
+  CHECK_EQ(f.ks.db(0).size(), 0U);
   CHECK(!f.cycle.unfinished());
   CHECK(f.ks.stats.expired_stale_perc > 4.9);
 }
@@ -210,20 +208,25 @@ TEST(cluster_mode_walks_the_slots) {
   CHECK_EQ(f.ks.db(0).next_slot(KeyIndex::kExpiring, 0), -1);
 }
 
-// What is left of a large dict is spread thinly over it, and is not looked for until the dict has shrunk.
-TEST(the_last_keys_of_a_slot_do_not_wait_for_the_upkeep_of_all_slots) {
+TEST(one_cycle_empties_a_slot_that_shrinks_meanwhile) {
   for (const int n : {100, 1000, 5000, 60000}) {
     Fixture f(16, true);
     f.fill(0, n, 10, "{a}");
     f.ks.now_ms += 11;
-    DictUpkeep upkeep(&f.ks);
-    // It has just been here.
-    for (int i = 0; i < 64; i++) upkeep.run(true, 10);
-    for (int i = 0; i < 12; i++) {
-      f.cycle.begin(10);
-      upkeep.run(true, 10);
-    }
+    f.cycle.begin(10);
     CHECK_EQ(f.ks.db(0).size(), 0U);
+  }
+}
+
+TEST(one_cycle_finds_a_few_due_keys_among_many_without_a_deadline) {
+  for (const bool clustered : {false, true}) {
+    Fixture f(1, clustered);
+    f.fill(0, 100, 10, "due");
+    f.fill(0, 100'000, 0);
+    f.ks.now_ms += 11;
+    f.cycle.begin(10);
+    CHECK_EQ(f.ks.stats.expired, 100U);
+    CHECK_EQ(f.ks.db(0).size(), 100'000U);
   }
 }
 
@@ -248,8 +251,6 @@ TEST(keys_of_a_writable_replica) {
   CHECK_EQ(f.ks.replica_keys.size(), 0U);
 }
 
-TEST_MAIN()
-
 TEST(few_keys_are_expired_under_a_steady_flow) {
   constexpr int kKeysPerCycle = 2000, kCyclesPerTtl = 100;
   constexpr size_t kLive = size_t{kKeysPerCycle} * kCyclesPerTtl;
@@ -263,3 +264,5 @@ TEST(few_keys_are_expired_under_a_steady_flow) {
   }
   CHECK(expired / kCyclesPerTtl < kLive / 20);
 }
+
+TEST_MAIN()

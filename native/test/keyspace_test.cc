@@ -37,8 +37,7 @@ std::set<std::string> scan_all(Database& db, int first, int last, size_t* steps 
   std::set<std::string> found;
   uint64_t cursor = 0;
   do {
-    cursor = db.scan(KeyIndex::kAll, cursor, first, last, false,
-                     [&](const Entry* e) { found.insert(e->key().str()); });
+    cursor = db.scan(cursor, first, last, [&](const Entry* e) { found.insert(e->key().str()); });
     if (steps != nullptr) ++*steps;
   } while (cursor != 0);
   return found;
@@ -125,8 +124,7 @@ TEST(scan_keeps_its_promise_through_growth_and_shrinking) {
     uint64_t cursor = 0;
     int n = 0;
     do {
-      cursor = f.db.scan(KeyIndex::kAll, cursor, 0, last, false,
-                         [&](const Entry* e) { found.insert(e->key().str()); });
+      cursor = f.db.scan(cursor, 0, last, [&](const Entry* e) { found.insert(e->key().str()); });
       // Grows for a while, then shrinks.
       for (int i = 0; i < 40; i++, n++) {
         const std::string key = "temp" + std::to_string(n < 4000 ? n : n - 4000);
@@ -151,8 +149,7 @@ TEST(scan_of_slots) {
   const int slot = static_cast<int>(hash_slot("{tag1}"));
   CHECK_EQ(scan_all(f.db, slot, slot).size(), 100U);
   // A cursor beyond the range is at its end.
-  CHECK_EQ(f.db.scan(KeyIndex::kAll, static_cast<uint64_t>(slot) + 1, slot, slot, false, [](const Entry*) {}),
-           0U);
+  CHECK_EQ(f.db.scan(static_cast<uint64_t>(slot) + 1, slot, slot, [](const Entry*) {}), 0U);
   for (int i = 0; i < 300; i++) {
     remove_key(f.ks, f.db, f.ks.ref(f.db, "k" + std::to_string(i) + "{tag" + std::to_string(i % 3) + "}"));
   }
@@ -234,24 +231,21 @@ TEST(upkeep_finishes_what_commands_leave) {
 
 #ifdef KVASIR_SLABS
 void check_table_usage(const Database& db) {
-  for (const KeyIndex index : {KeyIndex::kAll, KeyIndex::kExpiring}) {
-    dict::Usage sum;
-    size_t bytes = 0;
-    for (int s = db.next_with_dicts(0); s < Database::kSlots; s = db.next_with_dicts(s + 1)) {
-      if (db.slot(s) == nullptr) continue;
-      const EntryDict& d = db.slot(s)->dict(index);
-      bytes += d.mem_bytes();
-      if (d.buckets(0) != 0) sum.dicts++;
-      if (!d.rehashing()) continue;
-      sum.rehashing++;
-      sum.rehashing_bytes += dict::table_bytes(d.buckets(0));
-    }
-    const dict::Usage& usage = index == KeyIndex::kAll ? db.table_usage().keys : db.table_usage().expires;
-    CHECK_EQ(usage.array_bytes + usage.children * sizeof(dict::Bucket), bytes);
-    CHECK_EQ(usage.dicts, sum.dicts);
-    CHECK_EQ(usage.rehashing, sum.rehashing);
-    CHECK_EQ(usage.rehashing_bytes, sum.rehashing_bytes);
+  dict::Usage sum;
+  size_t bytes = 0;
+  for (int s = db.next_with_dict(0); s < Database::kSlots; s = db.next_with_dict(s + 1)) {
+    const EntryDict& d = db.slot(s)->keys;
+    bytes += d.mem_bytes();
+    if (d.buckets(0) != 0) sum.dicts++;
+    if (!d.rehashing()) continue;
+    sum.rehashing++;
+    sum.rehashing_bytes += dict::table_bytes(d.buckets(0));
   }
+  const dict::Usage& usage = db.table_usage();
+  CHECK_EQ(usage.array_bytes + usage.children * sizeof(dict::Bucket) + usage.mark_bytes, bytes);
+  CHECK_EQ(usage.dicts, sum.dicts);
+  CHECK_EQ(usage.rehashing, sum.rehashing);
+  CHECK_EQ(usage.rehashing_bytes, sum.rehashing_bytes);
 }
 
 TEST(table_usage_equals_the_sum_over_the_dicts) {

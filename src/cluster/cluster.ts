@@ -362,6 +362,11 @@ export class Cluster implements ShardNode {
     return { slotImports: this.migrations.imports(), openSlots };
   }
 
+  /** At its start the node had no slot and knew no other node, so its data files may be a standalone server's. */
+  get isNew(): boolean {
+    return this.#databases.isUnused;
+  }
+
   /** Our data are about to be replaced. */
   loadBegins(): void {
     this.migrations.replaced();

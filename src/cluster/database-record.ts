@@ -20,7 +20,7 @@ export class DatabaseRecord {
   /** The layout with which the node has last served. Undefined if its file has no record. */
   #recorded: DatabaseLayout | undefined;
   /** The node has no slot and knows no other node, so no key depends on its layout. */
-  readonly #isUnused: boolean;
+  readonly isUnused: boolean;
 
   /** `saved` is null for a new node. */
   constructor(
@@ -28,7 +28,7 @@ export class DatabaseRecord {
     saved: Pick<SavedCluster, 'databases' | 'nodes'> | null,
   ) {
     this.#recorded = saved === null ? layout : saved.databases;
-    this.#isUnused = saved?.nodes.length === 1 && saved.nodes[0]!.slots.length === 0;
+    this.isUnused = saved === null || (saved.nodes.length === 1 && saved.nodes[0]!.slots.length === 0);
   }
 
   /** Whether the node has not served a whole database before, and now has some. */
@@ -38,7 +38,7 @@ export class DatabaseRecord {
 
   /** Why the node cannot start, or null. */
   get refusal(): string | null {
-    if (this.#isUnused) return null;
+    if (this.isUnused) return null;
     const recorded = this.#recorded;
     if (recorded === undefined) {
       return this.isIntroducing

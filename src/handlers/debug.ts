@@ -153,7 +153,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       if (db < 0 || db >= databases(server)) return new ErrorReply('ERR Out of range database');
       return new Verbatim('txt', server.native.debug.tableStats(db, same(args[3], 'full')));
     },
-    help: "HTSTATS <dbid> [full]\n    Reports the size and fill of a database's key and expiry tables.",
+    help: "HTSTATS <dbid> [full]\n    Reports the size and fill of a database's table of keys.",
   },
   'htstats-key': {
     argc: [3, Number.POSITIVE_INFINITY],
@@ -383,7 +383,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   'dict-resizing': {
     argc: [3, 3],
     run: switches((debug, on) => debug.setDictResizing(on)),
-    help: 'DICT-RESIZING <0|1>\n    With 0, the key and expiry tables are not resized.',
+    help: 'DICT-RESIZING <0|1>\n    With 0, the tables of keys are not resized.',
   },
   'hashtable-can-abort-shrink': {
     argc: [3, 3],

@@ -102,6 +102,10 @@ export interface AofBinding {
   assumeDialect(dialect: ModuleDialect): void;
   /** Covers the exact text and expiry time of every JSON document. DEBUG DIGEST is the same for many that differ. */
   digestDocuments(): string;
+  /** See StandaloneReplay in native/core/keyspace/keyspace.h. */
+  beginStandaloneReplay(): void;
+  /** Returns whether a compaction rule has been used between slots, which no later replay would repeat. */
+  endStandaloneReplay(): boolean;
   /** Takes over the descriptor. */
   beginLoad(fd: Int, part: AofPart): void;
   continueLoad(budgetUs: Uint64): AofLoadStep;

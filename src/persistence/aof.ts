@@ -513,7 +513,7 @@ export class AppendOnlyFile {
 
   /** A shutdown step: makes the AOF complete and durable, by a rewrite if necessary. Returns why it is not, or null. */
   finalSync(flags: ShutdownFlags): string | null {
-    const { log, native } = this.#deps;
+    const { isDatasetInconsistent, log, native } = this.#deps;
     const firstRewriteRuns = this.#state.mode === 'waiting' && this.#state.rewriting;
     if (firstRewriteRuns) {
       if (!flags.has('force')) return 'Writing initial AOF';
@@ -531,18 +531,20 @@ export class AppendOnlyFile {
       log.notice('Calling fsync() on the AOF file.');
       if (native.aof.sync()) return null;
     }
-    if (!flags.has('nosave')) return this.#rewriteNow() ? null : 'Error trying to write the AOF';
-    log.warning('The AOF is incomplete, and NOSAVE forbids rewriting it. Writes may be lost.');
-    return null;
+    if (flags.has('nosave')) {
+      log.warning('The AOF is incomplete, and NOSAVE forbids rewriting it. Writes may be lost.');
+      return null;
+    }
+    if (isDatasetInconsistent()) return 'Error trying to write the AOF';
+    log.warning('The AOF is incomplete. Rewriting it before exiting.');
+    return this.rewriteNow() ? null : 'Error trying to write the AOF';
   }
 
-  #rewriteNow(): boolean {
-    const { log, isDatasetInconsistent, rewriteNow } = this.#deps;
-    if (isDatasetInconsistent()) return false;
-    log.warning('The AOF is incomplete. Rewriting it before exiting.');
+  /** Blocks the event loop. No other rewrite may be running. */
+  rewriteNow(): boolean {
     if (!this.#prepareRewrite()) return false;
     this.#step({ type: 'started' });
-    return this.#finishRewrite(rewriteNow(this.#temporaryBase, this.#format));
+    return this.#finishRewrite(this.#deps.rewriteNow(this.#temporaryBase, this.#format));
   }
 
   /** Syncs the acknowledged writes and releases the files, however the server ends. */

@@ -1,4 +1,5 @@
 /** The load at start-up: chooses a data file, loads it, and opens the AOF or the journal. */
+import { ServerError } from '../base/server-error.js';
 import type { ServerContext } from '../handlers/context.js';
 import type { AofSections } from '../persistence/aof-load.js';
 import type { ChosenAof, ChosenFile, DataDirectory } from '../persistence/data-directory.js';
@@ -25,14 +26,17 @@ export async function loadFile(
   chosen: ChosenFile,
   sections: AofSections | undefined,
 ): Promise<void> {
-  const { aof, journal } = server;
+  const { aof, cluster, journal, native } = server;
+  if (cluster?.isNew) native.aof.beginStandaloneReplay();
   const needsSnapshot = chosen.file !== 'aof' || !(await loadAof(server, chosen, sections));
   if (needsSnapshot && !server.ended) await loadSnapshot(server, directory);
+  const hasCrossedSlots = !server.ended && native.aof.endStandaloneReplay();
   if (server.node?.isControlled) directory.damage.warnIfSet();
   if (!server.ended && sections === undefined) await aof.start.open();
   if (server.ended) return;
   journal.start();
   if (journal.needsSave) await saveFirstSnapshot(server);
+  else if (hasCrossedSlots) replaceReplayedCommands(server);
   if (server.ended) return;
   server.node?.loaded();
   // Not earlier, because a node identifies its copy by the files as they were loaded.
@@ -102,4 +106,14 @@ async function saveFirstSnapshot(server: Parts): Promise<void> {
   native.aof.extendLoading(true);
   await new Promise((resolve) => job.onEnd(resolve));
   if (!server.ended) native.aof.extendLoading(false);
+}
+
+/** Only a new node replays them as their server did, so this precedes its claim of slots. @throws ServerError */
+function replaceReplayedCommands({ aof, journal, log, rdb }: Parts): void {
+  log.warning(
+    'Compaction rules between two slots stop working in a cluster. Saving the samples that they have written.',
+  );
+  const isSaved = aof.hasBase ? !aof.foundAtStart || aof.rewriteNow() : !journal.isLive || rdb.save();
+  if (!isSaved)
+    throw new ServerError('ERR_KVASIR_LOAD', 'The loaded data cannot be saved. Free some disk space.');
 }

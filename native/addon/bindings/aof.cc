@@ -159,6 +159,13 @@ AofLoadStep AofBinding::continue_load(uint64_t budget_us) {
   return step;
 }
 
+void AofBinding::begin_standalone_replay() { core.keyspace.standalone_replay = StandaloneReplay::kRunning; }
+
+bool AofBinding::end_standalone_replay() {
+  return std::exchange(core.keyspace.standalone_replay, StandaloneReplay::kNone) ==
+         StandaloneReplay::kHasCrossedSlots;
+}
+
 Number AofBinding::loaded_offset() { return kept.aof_loaded_offset; }
 
 }  // namespace kvasir::js

@@ -100,7 +100,7 @@ void DebugBinding::populate(int db_index, uint64_t count, const std::string& nam
   Keyspace& ks = core.keyspace;
   Database& db = ks.db(db_index);
   const std::string prefix = name + ':';
-  if (!ks.clustered()) db.reserve(KeyIndex::kAll, 0, db.size() + count);
+  if (!ks.clustered()) db.reserve(0, db.size() + count);
   std::string value;
   for (size_t i = 0; i < count; i++) {
     const std::string number = std::to_string(i);
@@ -119,23 +119,23 @@ void DebugBinding::populate(int db_index, uint64_t count, const std::string& nam
 
 std::string DebugBinding::table_stats(int db_index, bool full) {
   const Database& db = core.keyspace.db(db_index);
-  std::string text;
-  for (const KeyIndex index : {KeyIndex::kAll, KeyIndex::kExpiring}) {
-    text += index == KeyIndex::kAll ? "[Dictionary HT]\n" : "[Expires HT]\n";
-    dict::TableStats sum[2];
-    bool rehashing = false;
-    for (int s = db.next_with_dicts(0); s < Database::kSlots; s = db.next_with_dicts(s + 1)) {
-      const EntryDict& one = db.slot(s)->dict(index);
-      sum[0].add(one.table_stats(0, full));
-      if (!one.rehashing()) continue;
-      if (!db.is_clustered()) sum[0].rehash_index = one.table_stats(0, false).rehash_index;
-      sum[1].add(one.table_stats(1, full));
-      rehashing = true;
-    }
-    sum[1].table = 1;
-    sum[0].print(&text, full);
-    if (rehashing) sum[1].print(&text, full);
+  std::string text = "[Dictionary HT]\n";
+  dict::TableStats sum[2];
+  bool rehashing = false;
+  for (int s = db.next_with_dict(0); s < Database::kSlots; s = db.next_with_dict(s + 1)) {
+    const EntryDict& one = db.slot(s)->keys;
+    sum[0].add(one.table_stats(0, full));
+    if (!one.rehashing()) continue;
+    if (!db.is_clustered()) sum[0].rehash_index = one.table_stats(0, false).rehash_index;
+    sum[1].add(one.table_stats(1, full));
+    rehashing = true;
   }
+  sum[1].table = 1;
+  sum[0].print(&text, full);
+  if (rehashing) sum[1].print(&text, full);
+  // Keys with a deadline have no table of their own.
+  text += "[Expires HT]\n";
+  dict::TableStats{.used = db.all_expires()}.print(&text, full);
   return text;
 }
 

@@ -1919,6 +1919,8 @@ constexpr Method<BindingContext> kAofBinding[] = {
   {"state", invoke_method<&AofBinding::state>},
   {"assumeDialect", invoke_method<&AofBinding::assume_dialect>},
   {"digestDocuments", invoke_method<&AofBinding::digest_documents>},
+  {"beginStandaloneReplay", invoke_method<&AofBinding::begin_standalone_replay>},
+  {"endStandaloneReplay", invoke_method<&AofBinding::end_standalone_replay>},
   {"beginLoad", invoke_method<&AofBinding::begin_load>},
   {"continueLoad", invoke_method<&AofBinding::continue_load>},
   {"loadedOffset", invoke_method<&AofBinding::loaded_offset>},

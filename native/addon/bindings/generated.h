@@ -97,6 +97,8 @@ struct AofBinding : BindingContext {
   AofWriterState state();
   void assume_dialect(const ModuleDialect& dialect);
   std::string digest_documents();
+  void begin_standalone_replay();
+  bool end_standalone_replay();
   void begin_load(int fd, const AofPart& part);
   AofLoadStep continue_load(uint64_t budget_us);
   Number loaded_offset();

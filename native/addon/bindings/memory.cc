@@ -18,15 +18,15 @@ struct TableMemory {
   size_t arrays = 0, rehashing_bytes = 0, rehashing = 0;
 
   void add(const Database& db) {
-    const TableUsage& usage = db.table_usage();
-    if (usage.keys.dicts == 0) return;
-    const size_t key_arrays = array_bytes(usage.keys) + db.directory_bytes();
+    const dict::Usage& usage = db.table_usage();
+    if (usage.dicts == 0) return;
+    const size_t key_arrays = array_bytes(usage) + db.directory_bytes();
     keys += db.size();
-    key_overhead += key_arrays + child_bytes(usage.keys) + db.size() * sizeof(Entry);
-    expiry_overhead += array_bytes(usage.expires) + child_bytes(usage.expires);
-    arrays += key_arrays + array_bytes(usage.expires);
-    rehashing_bytes += usage.keys.rehashing_bytes + usage.expires.rehashing_bytes;
-    rehashing += usage.keys.rehashing + usage.expires.rehashing;
+    key_overhead += key_arrays + child_bytes(usage) + db.size() * sizeof(Entry);
+    expiry_overhead += usage.mark_bytes;
+    arrays += key_arrays + usage.mark_bytes;
+    rehashing_bytes += usage.rehashing_bytes;
+    rehashing += usage.rehashing;
   }
 };
 

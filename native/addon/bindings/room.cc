@@ -53,7 +53,7 @@ Number RoomBinding::charge_of_slots(const std::vector<int>& slots, const std::ve
     const Database& db = core.keyspace.db(id);
     if (db.key_charge() == 0 || !is_among(databases, db)) continue;
     size_t keys = 0;
-    for (int slot = db.next_with_dicts(0); slot < Database::kSlots; slot = db.next_with_dicts(slot + 1)) {
+    for (int slot = db.next_with_dict(0); slot < Database::kSlots; slot = db.next_with_dict(slot + 1)) {
       if (mask[static_cast<size_t>(slot)] && !db.hidden(slot)) keys += db.slot(slot)->charge;
     }
     total +=

@@ -1,4 +1,4 @@
-// The hash table of Kvasir: a set of elements, each with a key of bytes inside it. Keyspace, expires, sets,
+// The hash table of Kvasir: a set of elements, each with a key of bytes inside it. The keyspace, sets,
 // hashes and sorted sets are dicts; in cluster mode there is one per slot.
 //
 // Structure. An array of 2^n buckets (bucket.h), each one cache line of seven elements with one tag byte
@@ -16,6 +16,10 @@
 // the hash bits from extra_base(exp) on; with the index they give the low extra_base + 16 bits of the hash.
 // extra_base changes only at 2^8 and 2^24 buckets. So only growth across those sizes rehashes the keys (a
 // cache miss per element), and shrinking never does.
+//
+// Marks. With Traits::kHasMarks, the top bit of a slot word is the element's mark, and only 15 hash bits are
+// stored. Each array has a MarkIndex, so marked elements can be scanned and sampled among any number of
+// others. The keyspace marks the keys that have a deadline.
 //
 // Bounds. Growth starts at seven elements per bucket, shrinking below 13 % of that (the thresholds of Valkey
 // 9.1, which its test suite and DEBUG HTSTATS expose). An operation moves two chains or skips 320 empty
@@ -40,6 +44,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <chrono>
 #include <cstddef>
@@ -55,6 +60,7 @@
 #include "base/strings/same_bytes.h"
 #include "base/strings/slice.h"
 #include "dict/bucket.h"
+#include "dict/mark_index.h"
 #include "dict/table.h"
 
 namespace kvasir {
@@ -73,7 +79,8 @@ class Dict {
     Slot() = default;
     explicit operator bool() const { return place_ != 0; }
     [[nodiscard]] Elem get() const { return elem_of(word()); }
-    // Puts another element with the same key in its place.
+    [[nodiscard]] bool is_marked() const { return (word() & kMark) != 0; }
+    // Puts another element with the same key in its place. The mark stays.
     void set(Elem e) { word() = (word() & ~dict::kAddressMask) | bits_of(e); }
 
    private:
@@ -124,6 +131,7 @@ class Dict {
     std::swap(exp_, other.exp_);
     std::swap(usage_, other.usage_);
     std::swap(weight_, other.weight_);
+    std::swap(marks_, other.marks_);
   }
   // Moves the contents out, to be cleared elsewhere, and leaves this dict empty.
   [[nodiscard]] Dict detach() { return std::move(*this); }
@@ -136,7 +144,7 @@ class Dict {
   [[nodiscard]] size_t mem_bytes() const {
     size_t sum = (size_t{children_[0]} + children_[1]) * sizeof(Bucket);
     for (unsigned t = 0; t < 2; t++) {
-      if (table_[t] != nullptr) sum += dict::table_bytes(buckets(t));
+      if (table_[t] != nullptr) sum += dict::table_bytes(buckets(t)) + mark_bytes(t);
     }
     return sum;
   }
@@ -179,7 +187,7 @@ class Dict {
     const Chain chain = chain_of(h);
     if (b == nullptr) b = chain.top;
     for (unsigned m = b->match(tag_of(h)); m != 0; m &= m - 1) {
-      const uint64_t bits = b->slots[lowest(m)] ^ chain.extra;
+      const uint64_t bits = difference(b->slots[lowest(m)], chain.extra);
       if (bits >> dict::kAddressBits != 0) continue;
       prefetch(std::bit_cast<Elem>(bits));
       return nullptr;
@@ -196,7 +204,7 @@ class Dict {
     const auto [b, extra, t] = chain_of(h);
     for (unsigned m = b->match(tag_of(h)); m != 0; m &= m - 1) {
       const uint64_t word = b->slots[lowest(m)];
-      if ((word & ~dict::kAddressMask) == extra) return elem_of(word);
+      if (difference(word, extra) >> dict::kAddressBits == 0) return elem_of(word);
     }
     return Elem{};
   }
@@ -208,7 +216,7 @@ class Dict {
     DCHECK(!locate(Traits::key(e), h));
     before_insert();
     const unsigned t = table_of(h);
-    place(t, bucket_of(t, h), tag_of(h), bits_of(e) | extra_of(h, extra_base(exp_[t])));
+    place(t, bucket_of(t, h), tag_of(h), unmarked_word(e, h, t));
     used_[t]++;
     if constexpr (kHasWeights) weight_ += Traits::weight(e);
   }
@@ -239,10 +247,16 @@ class Dict {
       return {};
     }
   }
-  void insert_at(const InsertPoint& at, Elem e) {
+  void insert_at(const InsertPoint& at, Elem e, [[maybe_unused]] bool is_marked = false) {
     DCHECK(at.bucket_ != nullptr && at.table_ == table_of(at.hash_));
     const unsigned t = at.table_;
-    const uint64_t word = bits_of(e) | extra_of(at.hash_, extra_base(exp_[t]));
+    uint64_t word = unmarked_word(e, at.hash_, t);
+    if constexpr (kHasMarks) {
+      if (is_marked) {
+        word |= kMark;
+        count_mark(t, at.hash_ & mask(t));
+      }
+    }
     if (at.pos_ == dict::kSlots) {
       extend(t, bucket_of(t, at.hash_))->put(1, tag_of(at.hash_), word);
     } else {
@@ -264,6 +278,7 @@ class Dict {
   void erase_slot(const Slot& s) {
     DCHECK(s && used_[s.table()] > 0);
     if constexpr (kHasWeights) weight_ -= Traits::weight(s.get());
+    if constexpr (kHasMarks) set_mark(s, false);
     s.bucket()->drop(s.pos());
     used_[s.table()]--;
     if (paused_ != 0) return;
@@ -480,6 +495,66 @@ class Dict {
     return n;
   }
 
+  // --- Marks ---
+
+  [[nodiscard]] size_t marked() const { return marks_[0].total() + marks_[1].total(); }
+  void set_mark(const Slot& s, bool is_marked) {
+    if (s.is_marked() == is_marked) return;
+    s.word() ^= kMark;
+    const unsigned t = s.table();
+    const auto chain = static_cast<size_t>(s.top() - table_[t]);
+    DCHECK(chain < buckets(t));
+    is_marked ? count_mark(t, chain) : marks_[t].remove(buckets(t), chain, 1);
+  }
+
+  // Calls emit(ConstElem) for the marked elements of one chain, and returns the next cursor, 0 at the end.
+  // emit may change the dict as in scan(). The order is that of memory, array 0 first. The scan starts again
+  // if its array is gone, so it misses an element only if the dict returns to that size between two steps.
+  template <class F>
+  uint64_t scan_marked(uint64_t cursor, const F& emit) {
+    MarkedChain at = marked_chain_from(resume_point(cursor));
+    if (at.chain == dict::MarkIndex::kNoChain) return 0;
+    Bucket* const top = &table_[at.table][at.chain];
+    const size_t size_before = size();
+    pause_rehash();
+    for_marked(top, [](uint64_t word) { prefetch(elem_of(word)); });
+    for_marked(top, [&](uint64_t word) { emit(ConstElem{elem_of(word)}); });
+    if (paused_ == 1 && top->chained()) close_holes(at.table, top);
+    at = marked_chain_from({at.table, at.chain + 1});
+    cursor = 0;
+    if (at.chain != dict::MarkIndex::kNoChain) {
+      kvasir::prefetch(&table_[at.table][at.chain]);
+      cursor = (at.chain + 1) << kExpBits | exp_[at.table];
+    }
+    resume_rehash();
+    // Erases have not advanced a resize while it was paused.
+    if (size() < size_before) rehash_step(kChainsPerOp);
+    return cursor;
+  }
+
+  // As sample(), but of the marked elements. It returns fewer than `count` only if fewer are marked.
+  template <class Rng>
+  size_t sample_marked(Rng& rng, ConstElem* out, size_t count) const {
+    count = std::min(count, marked());
+    if (count == 0) return 0;
+    const size_t rank = rng.below(marked());
+    const unsigned t = rank < marks_[0].total() ? 0 : 1;
+    const auto start = marks_[t].position_of(buckets(t), t == 0 ? rank : rank - marks_[0].total());
+    size_t skipped = start.skipped, n = 0;
+    for (MarkedChain at{t, start.chain}; n < count; at.chain++) {
+      at = marked_chain_from(at);
+      if (at.chain == dict::MarkIndex::kNoChain) at = marked_chain_from({0, 0});
+      for_marked(&table_[at.table][at.chain], [&](uint64_t word) {
+        if (skipped > 0) {
+          skipped--;
+        } else if (n < count) {
+          out[n++] = elem_of(word);
+        }
+      });
+    }
+    return n;
+  }
+
   // --- Defragmentation ---
 
   // Relocates the chains at *index of both arrays and advances *index. At the end it resets *index and
@@ -492,6 +567,9 @@ class Dict {
     for (unsigned t = 0; t < 2; t++) {
       if (i >= buckets(t)) continue;
       if (i == 0 && buckets(t) * sizeof(Bucket) <= kMaxSlabObject) table_[t] = relocator.relocate(table_[t]);
+      if constexpr (kHasMarks) {
+        if (i == 0) marks_[t].defrag(buckets(t), relocator);
+      }
       if (i < first_bucket(t)) continue;
       if (i + kAhead < buckets(t)) {
         const Bucket* const ahead = &table_[t][i + kAhead];
@@ -570,10 +648,13 @@ class Dict {
   struct NoUsage {};
   static constexpr bool kHasWeights = requires(Elem e) { Traits::weight(e); };
   struct NoWeight {};
+  static constexpr bool kHasMarks = requires { Traits::kHasMarks; };
+  static constexpr uint64_t kMark = kHasMarks ? uint64_t{1} << 63 : 0;
+  struct NoMarks {};
 
   static constexpr size_t kChainsPerOp = 2;
   static constexpr size_t kEmptiesPerOp = 320;
-  static constexpr unsigned kExtraBits = 64 - dict::kAddressBits;
+  static constexpr unsigned kExtraBits = 64 - dict::kAddressBits - (kHasMarks ? 1 : 0);
   static constexpr unsigned kMaxExp = 40;
   static constexpr unsigned kMaxShrink = 12;
   static constexpr size_t kDiscardBuckets = dict::kDiscardBytes / sizeof(Bucket);
@@ -631,12 +712,20 @@ class Dict {
   static constexpr unsigned extra_base(unsigned exp) { return dict::kSizes.extra_base[exp]; }
   // The hash bits [base, base + 16) in the place where a slot word has them.
   static uint64_t extra_of(uint64_t h, unsigned base) { return h >> base << dict::kAddressBits; }
-  // The low base + 16 bits of the hash of an element in bucket `index`.
+  [[nodiscard]] uint64_t unmarked_word(Elem e, uint64_t h, unsigned t) const {
+    return bits_of(e) | (extra_of(h, extra_base(exp_[t])) & ~kMark);
+  }
+  // The element's address, if the slot word has the hash bits `extra`. Otherwise a bit above the address is
+  // set.
+  [[gnu::always_inline]] static uint64_t difference(uint64_t word, uint64_t extra) {
+    return (word ^ extra) & ~kMark;
+  }
+  // The low base + kExtraBits bits of the hash of an element in bucket `index`.
   static uint64_t known_hash(uint64_t word, size_t index, unsigned base) {
     return (index & ((uint64_t{1} << base) - 1)) | (word >> dict::kAddressBits << base);
   }
   [[gnu::always_inline]] static bool holds(uint64_t word, uint64_t extra, const Slice& key) {
-    const uint64_t bits = word ^ extra;
+    const uint64_t bits = difference(word, extra);
     return bits >> dict::kAddressBits == 0 && same_bytes(Traits::key(std::bit_cast<Elem>(bits)), key);
   }
   static void prefetch(Elem e) {
@@ -670,6 +759,46 @@ class Dict {
       }
     }
   }
+  template <class F>
+  static void for_marked(const Bucket* b, const F& f) {
+    for_chain(b, [&](uint64_t word) {
+      if ((word & kMark) != 0) f(word);
+    });
+  }
+
+  struct MarkedChain {
+    unsigned table;
+    size_t chain;
+  };
+  // A cursor of scan_marked() is 1 + the next chain, above the exponent of the array's size.
+  static constexpr unsigned kExpBits = 6;
+  [[nodiscard]] MarkedChain resume_point(uint64_t cursor) const {
+    for (unsigned t = 0; cursor != 0 && t < 2; t++) {
+      if (table_[t] != nullptr && exp_[t] == cursor % (1U << kExpBits)) return {t, (cursor >> kExpBits) - 1};
+    }
+    return {0, 0};
+  }
+  // The first chain from `from` on that may have a mark. Array 1 follows array 0.
+  [[nodiscard]] MarkedChain marked_chain_from(MarkedChain from) const {
+    const size_t chain = marks_[from.table].next_chain(buckets(from.table), from.chain);
+    if (chain != dict::MarkIndex::kNoChain || from.table == 1) return {from.table, chain};
+    return {1, marks_[1].next_chain(buckets(1), 0)};
+  }
+  void count_mark(unsigned t, size_t chain) {
+    const size_t chains = size_t{1} << exp_[t];
+    if (!marks_[t].is_allocated()) [[unlikely]] {
+      marks_[t].allocate(chains);
+      if constexpr (kTracksUsage) usage_->mark_bytes += mark_bytes(t);
+    }
+    marks_[t].add(chains, chain);
+  }
+  [[nodiscard]] size_t mark_bytes([[maybe_unused]] unsigned t) const {
+    if constexpr (kHasMarks) {
+      if (marks_[t].is_allocated()) return dict::MarkIndex::bytes_for(buckets(t));
+    }
+    return 0;
+  }
+
   [[nodiscard]] uint64_t mask(unsigned t) const { return dict::kSizes.mask[exp_[t]]; }
   [[nodiscard]] unsigned table_of(uint64_t h) const { return (h & mask(0)) < cursor_ ? 1 : 0; }
   [[nodiscard]] Bucket* bucket_of(unsigned t, uint64_t h) const { return &table_[t][h & mask(t)]; }
@@ -823,14 +952,24 @@ class Dict {
     Bucket* const top = &table_[0][index];
     if (!known) for_chain(top, [](uint64_t word) { prefetch(elem_of(word)); });
     size_t moved = 0;
+    [[maybe_unused]] uint32_t moved_marks = 0;
     for (Bucket* b = top; b != nullptr; b = b->child()) {
       for (unsigned m = b->filled(); m != 0; m &= m - 1) {
         const unsigned pos = lowest(m);
         const uint64_t word = b->slots[pos];
         const uint64_t h = known ? known_hash(word, index, from) : Traits::hash(Traits::key(elem_of(word)));
-        place(1, bucket_of(1, h), b->tags[pos], (word & dict::kAddressMask) | extra_of(h, to));
+        const uint64_t kept = word & (dict::kAddressMask | kMark);
+        place(1, bucket_of(1, h), b->tags[pos], kept | (extra_of(h, to) & ~kMark));
         moved++;
+        if constexpr (kHasMarks) {
+          if ((word & kMark) == 0) continue;
+          count_mark(1, h & mask(1));
+          moved_marks++;
+        }
       }
+    }
+    if constexpr (kHasMarks) {
+      if (moved_marks != 0) marks_[0].remove(buckets(0), index, moved_marks);
     }
     free_children(0, top);
     top->meta = 0;
@@ -855,6 +994,7 @@ class Dict {
     children_[0] = std::exchange(children_[1], 0);
     most_children_[0] = std::exchange(most_children_[1], 0);
     exp_[0] = std::exchange(exp_[1], 0);
+    if constexpr (kHasMarks) marks_[0] = std::exchange(marks_[1], {});
     count_arrays(1);
     cursor_ = 0;
     if (table_[0] != nullptr) dict::table_rehash_done(table_[0], size_t{1} << exp_[0]);
@@ -892,6 +1032,8 @@ class Dict {
     if (table_[t] == nullptr) return;
     for (size_t i = first_bucket(t); children_[t] != 0; i++) free_children(t, &table_[t][i]);
     dict::table_free(table_[t], size_t{1} << exp_[t]);
+    if constexpr (kTracksUsage) usage_->mark_bytes -= mark_bytes(t);
+    if constexpr (kHasMarks) marks_[t].free();
   }
   void free_all() {
     count_arrays(-1);
@@ -957,6 +1099,7 @@ class Dict {
   uint8_t exp_[2] = {0, 0};
   [[no_unique_address]] std::conditional_t<kTracksUsage, dict::Usage*, NoUsage> usage_{};
   [[no_unique_address]] std::conditional_t<kHasWeights, size_t, NoWeight> weight_{};
+  [[no_unique_address]] std::conditional_t<kHasMarks, std::array<dict::MarkIndex, 2>, NoMarks> marks_{};
 };
 
 }  // namespace kvasir

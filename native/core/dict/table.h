@@ -67,6 +67,7 @@ struct Usage {
   size_t dicts = 0;  // dicts that have an array
   size_t array_bytes = 0;
   size_t children = 0;
+  size_t mark_bytes = 0;       // of the arrays' MarkIndexes
   size_t rehashing = 0;        // dicts that are being resized
   size_t rehashing_bytes = 0;  // bytes of their old arrays
 };

@@ -73,14 +73,13 @@ void Background::expire_all_due() {
   Keyspace& ks = core_.keyspace;
   // A key normally lives through the millisecond of its expiry time, but a stopped clock never leaves that.
   ks.now_ms++;
-  const int last_slot = ks.clustered() ? Database::kSlots - 1 : 0;
   for (int id = 0; id < ks.databases(); id++) {
     Database& db = ks.db(id);
     for (bool looked = true; looked;) ks.expire_fields(db, Keyspace::kMaxFields, &looked);
     if (db.expires_size() == 0) continue;
     uint64_t cursor = 0;
     do {
-      cursor = db.scan(KeyIndex::kExpiring, cursor, 0, last_slot, true, [&](const Entry* e) {
+      cursor = db.scan_expiring(cursor, [&](const Entry* e) {
         if (e->expire_ms() < ks.now_ms) ks.expire_if_due(db, ks.ref(db, e->key()), *e);
       });
     } while (cursor != 0);
@@ -116,8 +115,8 @@ void Background::report_flush(int db) {
   };
   if (core_.keyspace.whole.contains(db) && !core_.search->indexes(db).empty())
     return report(slot_of_whole_database(db));
-  for (int slot = flushed.next_with_dicts(0); slot < Database::kSlots;
-       slot = flushed.next_with_dicts(slot + 1)) {
+  for (int slot = flushed.next_with_dict(0); slot < Database::kSlots;
+       slot = flushed.next_with_dict(slot + 1)) {
     if (!flushed.slot(slot)->keys.empty()) report(slot);
   }
 }

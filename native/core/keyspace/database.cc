@@ -5,29 +5,39 @@
 
 namespace kvasir {
 
-void SlotDicts::substitute(const Entry& old, Entry* fresh) {
+const Entry* SlotDict::random(KeyIndex i, Rng& rng) const {
+  if (size(i) == keys.size()) return keys.random(rng);
+  const Entry* e = nullptr;
+  keys.sample_marked(rng, &e, 1);
+  return e;
+}
+
+size_t SlotDict::sample(KeyIndex i, Rng& rng, std::span<const Entry*> out) const {
+  if (size(i) == keys.size()) return keys.sample(rng, out.data(), out.size());
+  return keys.sample_marked(rng, out.data(), out.size());
+}
+
+void SlotDict::substitute(const Entry& old, Entry* fresh) {
   DCHECK(fresh->key() == old.key() && fresh->expire_ms() == old.expire_ms());
   fresh->set_lru(old.lru());
   fresh->set_walk_bits(old.walk_bits());
-  const uint64_t hash = hash_bytes(old.key());
-  if (old.expire_ms() != kNoExpiry) expires.find_slot(old.key(), hash).set(fresh);
-  keys.find_slot(old.key(), hash).set(fresh);
+  keys.find_slot(old.key(), hash_bytes(old.key())).set(fresh);
 }
 
 Database::Database(int id, bool clustered) : id_(id), clustered_(clustered) {
-  if (!clustered_) single_ = std::make_unique<SlotDicts>(usage_.get());
+  if (!clustered_) single_ = std::make_unique<SlotDict>(usage_.get());
 }
 
 void Database::free_slot_if_empty(int s) {
-  const SlotDicts* const dicts = slots_.find(s);
-  if (dicts == nullptr || !dicts->keys.empty()) return;
-  if (std::ranges::any_of(dicts->scans, [](const DictScan* scan) { return scan != nullptr; })) return;
-  DCHECK(dicts->expires.empty() && dicts->dated_hashes == 0 && dicts->charge == 0);
+  const SlotDict* const dict = slots_.find(s);
+  if (dict == nullptr || !dict->keys.empty()) return;
+  if (std::ranges::any_of(dict->scans, [](const DictScan* scan) { return scan != nullptr; })) return;
+  DCHECK(dict->dated_hashes == 0 && dict->charge == 0);
   slots_.erase(s);
 }
 
 void Database::free_empty_slots() {
-  for (int s = slots_.next_unlisted_with_dicts(0); s < kSlots; s = slots_.next_unlisted_with_dicts(s + 1))
+  for (int s = slots_.next_unlisted_with_dict(0); s < kSlots; s = slots_.next_unlisted_with_dict(s + 1))
     free_slot_if_empty(s);
 }
 
@@ -41,11 +51,11 @@ void Database::hide(int s, bool hidden) {
   if (hidden == this->hidden(s)) return;
   hidden_.resize(kSlots / 64);
   hidden_[static_cast<size_t>(s) / 64] ^= 1ULL << (s % 64);
-  const SlotDicts* const d = slot(s);
+  const SlotDict* const d = slot(s);
   if (d == nullptr) return;
   hidden ? hidden_charge_ += d->charge : hidden_charge_ -= d->charge;
   for (const KeyIndex i : {KeyIndex::kAll, KeyIndex::kExpiring}) {
-    const size_t n = d->dict(i).size();
+    const size_t n = d->size(i);
     if (hidden) {
       hidden_count(i) += n;
       slots_.unlist(i, s);
@@ -56,6 +66,14 @@ void Database::hide(int s, bool hidden) {
   }
 }
 
+void Database::mark_expiring(int s, const EntrySlot& at, bool has_deadline) {
+  if (at.is_marked() == has_deadline) return;
+  SlotDict& d = *mutable_slot(s);
+  d.keys.set_mark(at, has_deadline);
+  has_deadline ? expires_++ : expires_--;
+  if (clustered_) has_deadline ? inserted(KeyIndex::kExpiring, s) : erased(KeyIndex::kExpiring, s, d);
+}
+
 void Database::update_value_index(const Entry& e, bool added) {
   if (value_index_ == nullptr) value_index_ = descriptor_of(e.type()).make_index();
   added ? value_index_->add(e) : value_index_->remove(e);
@@ -64,7 +82,7 @@ void Database::update_value_index(const Entry& e, bool added) {
 
 Database::Contents Database::detach() {
   Contents c;
-  c.usage = std::exchange(usage_, std::make_unique<TableUsage>());
+  c.usage = std::exchange(usage_, std::make_unique<dict::Usage>());
   c.keys = std::exchange(keys_, 0);
   c.expires = std::exchange(expires_, 0);
   c.hash_deadlines = std::move(hash_deadlines_);
@@ -75,7 +93,7 @@ Database::Contents Database::detach() {
   if (clustered_) {
     c.slots = std::exchange(slots_, {});
   } else {
-    c.single = std::exchange(single_, std::make_unique<SlotDicts>(usage_.get()));
+    c.single = std::exchange(single_, std::make_unique<SlotDict>(usage_.get()));
   }
   avg_ttl_ms = 0;
   expire_cursor = 0;

@@ -1,5 +1,5 @@
-// The numbered databases: for every database the dict of its keys and the dict of those keys that have a
-// deadline (the same Entry pointers), both split by hash slot in cluster mode.
+// The numbered databases. Each has a dict of its keys, split by hash slot in cluster mode. The keys that have
+// a deadline are marked in that dict.
 #pragma once
 
 #include <algorithm>
@@ -51,37 +51,37 @@ class Database {
 
   // May be nullptr for a slot without keys (cluster mode). Do not keep the pointer beyond the command or
   // slice.
-  [[nodiscard, gnu::always_inline]] const SlotDicts* slot(int s) const {
+  [[nodiscard, gnu::always_inline]] const SlotDict* slot(int s) const {
     return single_ != nullptr ? single_.get() : slots_.find(s);
   }
-  // The first slot from s on that has dicts, hidden or not; kSlots if there is none.
-  [[nodiscard]] int next_with_dicts(int s) const {
-    return single_ != nullptr && s == 0 ? 0 : slots_.next_with_dicts(s);
+  // The first slot from s on that has a dict, hidden or not; kSlots if there is none.
+  [[nodiscard]] int next_with_dict(int s) const {
+    return single_ != nullptr && s == 0 ? 0 : slots_.next_with_dict(s);
   }
   // A slot that is not hidden, weighted by its keys in the index. Precondition: size(i) > 0.
   int random_slot(KeyIndex i, Rng& rng) { return clustered_ ? slots_.random_listed(i, rng) : 0; }
 
-  // Cluster mode: frees the dicts of a slot that has no keys, unless a snapshot still has to scan them. Must
+  // Cluster mode: frees the dict of a slot that has no keys, unless a snapshot still has to scan it. Must
   // not be called while a command runs.
   void free_slot_if_empty(int s);
   // The same for all slots.
   void free_empty_slots();
 
-  [[nodiscard]] const TableUsage& table_usage() const { return *usage_; }
+  [[nodiscard]] const dict::Usage& table_usage() const { return *usage_; }
   // Bytes of the per-slot pointer table.
   [[nodiscard]] size_t directory_bytes() const { return sizeof(SlotDirectory) + slots_.bytes(); }
 
   // A raw lookup. Keyspace adds expiry, events and statistics.
-  [[nodiscard]] const Entry* find(const KeyRef& k, KeyIndex i = KeyIndex::kAll) const {
-    const SlotDicts* d = slot(k.slot);
-    return d == nullptr ? nullptr : d->dict(i).find(k.key, k.hash);
+  [[nodiscard]] const Entry* find(const KeyRef& k) const {
+    const SlotDict* d = slot(k.slot);
+    return d == nullptr ? nullptr : d->keys.find(k.key, k.hash);
   }
   // Presizes a slot's dict for n keys in total, if memory allows.
-  void reserve(KeyIndex i, int s, size_t n) {
-    if (n > 0) slot_for_insert(s).dict(i).try_expand(n);
+  void reserve(int s, size_t n) {
+    if (n > 0) slot_for_insert(s).keys.try_expand(n);
   }
 
-  // The first slot from s on whose dict is not empty and that is not hidden; -1 if there is none.
+  // The first slot from s on that has such keys and is not hidden; -1 if there is none.
   [[nodiscard]] int next_slot(KeyIndex i, int s) const;
   // Cluster mode: hides a slot that is being imported or has moved away. Its keys can be accessed by name and
   // are saved to files, but are not counted, enumerated, evicted or expired.
@@ -91,49 +91,27 @@ class Database {
   }
   // One scan step over the slots [first, last], with the guarantees of Dict::scan. Outside cluster mode both
   // are 0. In cluster mode the cursor's lowest 14 bits are the slot, as in CLUSTERSCAN.
-  // skip_sparse: skips dicts that are under 1 % full, and reports them through take_sparse_slots() to be
-  // shrunk.
   template <class F>
-  uint64_t scan(KeyIndex i, uint64_t cursor, int first, int last, bool skip_sparse, F&& emit) {
-    int s = 0;
-    if (clustered_) {
-      s = static_cast<int>(cursor & (kSlots - 1));
-      cursor >>= kSlotBits;
-    }
-    if (s < first) {
-      s = first;
-      cursor = 0;
-    } else if (s > last) {
-      return 0;
-    }
-    uint64_t next = 0;
-    if (const SlotDicts* d = slot(s); d != nullptr && !hidden(s)) {
-      const EntryDict& dict = d->dict(i);
-      if (!skip_sparse || dict.size() * 100 >= (dict.buckets(0) + dict.buckets(1)) * dict::kSlots) {
-        next = dict.scan(cursor, emit);
-      } else if (sparse_.size() < kMaxSparseSlots) {
-        sparse_.push_back(s);
-      }
-    }
-    if (!clustered_) return next;
-    if (next == 0) {
-      s = next_slot(i, s + 1);
-      if (s < 0 || s > last) return 0;
-    }
-    return next << kSlotBits | static_cast<uint64_t>(s);
+  uint64_t scan(uint64_t cursor, int first, int last, F&& emit) {
+    return scan_slots(KeyIndex::kAll, cursor, first, last,
+                      [&](const EntryDict& keys, uint64_t at) { return keys.scan(at, emit); });
   }
-  // The slots that scan() has skipped as sparse since the last call, some more than once.
-  std::vector<int> take_sparse_slots() { return std::exchange(sparse_, {}); }
+  // One step of a scan of the keys that have a deadline, with the guarantees of Dict::scan_marked.
+  template <class F>
+  uint64_t scan_expiring(uint64_t cursor, const F& emit) {
+    return scan_slots(KeyIndex::kExpiring, cursor, 0, kSlots - 1,
+                      [&](EntryDict& keys, uint64_t at) { return keys.scan_marked(at, emit); });
+  }
   [[gnu::always_inline]] void prefetch_bucket(const KeyRef& k) const {
-    if (const SlotDicts* d = slot(k.slot)) d->keys.prefetch_bucket(k.hash);
+    if (const SlotDict* d = slot(k.slot)) d->keys.prefetch_bucket(k.hash);
   }
   // The key's likely entry, without comparing keys; nullptr if finding it needs a longer search.
   [[nodiscard, gnu::always_inline]] const Entry* guess(const KeyRef& k) const {
-    const SlotDicts* d = slot(k.slot);
+    const SlotDict* d = slot(k.slot);
     return d == nullptr ? nullptr : d->keys.guess(k.hash);
   }
   [[gnu::always_inline]] void prefetch_entry(const KeyRef& k) const {
-    if (const SlotDicts* d = slot(k.slot)) d->keys.prefetch_elem(k.hash);
+    if (const SlotDict* d = slot(k.slot)) d->keys.prefetch_elem(k.hash);
   }
 
   // Hashes that have expiring fields (keys_with_volatile_items). Keyspace maintains the index
@@ -141,7 +119,7 @@ class Database {
   [[nodiscard]] const HashDeadlines& hash_deadlines() const { return hash_deadlines_; }
   [[nodiscard]] size_t dated_hashes() const { return dated_hashes_; }
   void count_dated_hash(int s, bool more) {
-    SlotDicts& d = *mutable_slot(s);
+    SlotDict& d = *mutable_slot(s);
     more ? d.dated_hashes++ : d.dated_hashes--;
     more ? dated_hashes_++ : dated_hashes_--;
   }
@@ -153,19 +131,19 @@ class Database {
 
   // The data that detach() moves to the caller (FLUSHDB frees it, SWAPDB and loading exchange it).
   struct Contents {
-    std::unique_ptr<TableUsage> usage;  // first, so that it outlives the dicts
-    std::unique_ptr<SlotDicts> single;
+    std::unique_ptr<dict::Usage> usage;  // first, so that it outlives the dicts
+    std::unique_ptr<SlotDict> single;
     SlotDirectory slots;
     HashDeadlines hash_deadlines;
     std::unique_ptr<ValueIndex> value_index;
     size_t keys = 0;
     size_t expires = 0;
 
-    // Calls visit(SlotDicts&) for each slot that has dicts.
+    // Calls visit(SlotDict&) for each slot that has a dict.
     template <class F>
     void for_each_slot(const F& visit) const {
       if (single != nullptr) visit(*single);
-      for (int s = slots.next_with_dicts(0); s < kSlots; s = slots.next_with_dicts(s + 1))
+      for (int s = slots.next_with_dict(0); s < kSlots; s = slots.next_with_dict(s + 1))
         visit(*slots.find(s));
     }
   };
@@ -173,7 +151,7 @@ class Database {
   void swap(Database& other) noexcept;
   // The running average of the remaining lifetime of volatile keys, in ms (INFO keyspace avg_ttl).
   int64_t avg_ttl_ms = 0;
-  // The scan() cursor of the active expiry cycle.
+  // The scan_expiring() cursor of the active expiry cycle.
   uint64_t expire_cursor = 0;
   DatabaseDictionary dictionary;
   // The recent size of the database's search indexes (search::Catalog::book_index_bytes).
@@ -198,45 +176,63 @@ class Database {
       update_value_index(e, more);
   }
   [[gnu::noinline]] void update_value_index(const Entry& e, bool added);
-  void insert_expiring(const KeyRef& k, Entry* e) {
-    slot_for_insert(k.slot).expires.insert_new(e, k.hash);
-    expires_++;
-    if (clustered_) inserted(KeyIndex::kExpiring, k.slot);
+  // Calls step(dict, cursor in it) for the cursor's slot, and moves on to the next slot when that returns 0.
+  template <class Step>
+  uint64_t scan_slots(KeyIndex i, uint64_t cursor, int first, int last, const Step& step) {
+    int s = 0;
+    if (clustered_) {
+      s = static_cast<int>(cursor & (kSlots - 1));
+      cursor >>= kSlotBits;
+    }
+    if (s < first) {
+      s = first;
+      cursor = 0;
+    } else if (s > last) {
+      return 0;
+    }
+    SlotDict* const d = mutable_slot(s);
+    const uint64_t next = d == nullptr || hidden(s) ? 0 : step(d->keys, cursor);
+    if (!clustered_) return next;
+    if (next == 0) {
+      s = next_slot(i, s + 1);
+      if (s < 0 || s > last) return 0;
+    }
+    return next << kSlotBits | static_cast<uint64_t>(s);
   }
-  bool erase_expiring(const KeyRef& k) {
-    SlotDicts* d = mutable_slot(k.slot);
-    if (d == nullptr || d->expires.erase(k.key, k.hash) == nullptr) return false;
-    expires_--;
-    if (clustered_) erased(KeyIndex::kExpiring, k.slot, *d);
-    return true;
-  }
-  [[nodiscard]] SlotDicts* mutable_slot(int s) { return const_cast<SlotDicts*>(slot(s)); }
-  [[gnu::always_inline]] SlotDicts& slot_for_insert(int s) {
-    SlotDicts* const d = mutable_slot(s);
+  // Call it whenever the entry at this position may have gained or lost its deadline.
+  void mark_expiring(int s, const EntrySlot& at, bool has_deadline);
+  [[nodiscard]] SlotDict* mutable_slot(int s) { return const_cast<SlotDict*>(slot(s)); }
+  [[gnu::always_inline]] SlotDict& slot_for_insert(int s) {
+    SlotDict* const d = mutable_slot(s);
     return d != nullptr ? *d : slots_.create(s, usage_.get());
   }
-  [[nodiscard, gnu::always_inline]] EntrySlot find_slot(const KeyRef& k, KeyIndex i = KeyIndex::kAll) {
-    SlotDicts* d = mutable_slot(k.slot);
-    return d == nullptr ? EntrySlot() : d->dict(i).find_slot(k.key, k.hash);
+  [[nodiscard, gnu::always_inline]] EntrySlot find_slot(const KeyRef& k) {
+    SlotDict* d = mutable_slot(k.slot);
+    return d == nullptr ? EntrySlot() : d->keys.find_slot(k.key, k.hash);
   }
   // Finds the entry, or the position for insert_at(), in one probe.
   [[nodiscard, gnu::always_inline]] EntrySlot find_or_prepare(const KeyRef& k, EntryInsertPoint* room) {
     return slot_for_insert(k.slot).keys.find_or_prepare(k.key, k.hash, room);
   }
   void insert_at(const KeyRef& k, const EntryInsertPoint& room, Entry* e) {
-    SlotDicts& d = *mutable_slot(k.slot);
+    SlotDict& d = *mutable_slot(k.slot);
     e->set_walk_bits(d.walk_bits);
-    d.keys.insert_at(room, e);
+    const bool has_deadline = e->expire_ms() != kNoExpiry;
+    d.keys.insert_at(room, e, has_deadline);
     keys_++;
+    if (has_deadline) expires_++;
     const size_t charge = kKeyCharge + k.key.size + value_charge(*e);
     if (!clustered_) return book(d, k.slot, charge);
     inserted(KeyIndex::kAll, k.slot);
+    if (has_deadline) inserted(KeyIndex::kExpiring, k.slot);
     book(d, k.slot, charge + (d.keys.size() == 1 ? kSlotCharge : 0));
   }
   // Removes and returns the entry at a position from find_slot().
   Entry* erase_at(const KeyRef& k, const EntrySlot& at) {
     Entry* e = at.get();
-    SlotDicts* d = mutable_slot(k.slot);
+    SlotDict* d = mutable_slot(k.slot);
+    DCHECK(at.is_marked() == (e->expire_ms() != kNoExpiry));
+    if (at.is_marked()) mark_expiring(k.slot, at, false);
     d->keys.erase_slot(at);
     keys_--;
     if (clustered_) erased(KeyIndex::kAll, k.slot, *d);
@@ -245,7 +241,7 @@ class Database {
     return e;
   }
   // A decrease wraps around.
-  [[gnu::always_inline]] void book(SlotDicts& d, int s, size_t change) {
+  [[gnu::always_inline]] void book(SlotDict& d, int s, size_t change) {
     d.charge += change;
     key_charge_ += change;
     if (clustered_ && hidden(s)) [[unlikely]]
@@ -266,10 +262,10 @@ class Database {
       slots_.list(i, s);
     }
   }
-  void erased(KeyIndex i, int s, SlotDicts& d) {
+  void erased(KeyIndex i, int s, SlotDict& d) {
     if (hidden(s)) [[unlikely]] {
       hidden_count(i)--;
-    } else if (d.dict(i).empty()) {
+    } else if (d.size(i) == 0) {
       slots_.unlist(i, s);
     }
   }
@@ -281,12 +277,10 @@ class Database {
   size_t key_charge_ = 0, hidden_charge_ = 0;    // the first includes the second
   size_t limit_ = 0;
   HashDeadlines hash_deadlines_;
-  std::unique_ptr<TableUsage> usage_ = std::make_unique<TableUsage>();  // outlives the dicts
-  std::unique_ptr<SlotDicts> single_;
+  std::unique_ptr<dict::Usage> usage_ = std::make_unique<dict::Usage>();  // outlives the dicts
+  std::unique_ptr<SlotDict> single_;
   SlotDirectory slots_;
   std::vector<uint64_t> hidden_;  // a bit for every slot that is hidden; empty until one is
-  static constexpr size_t kMaxSparseSlots = 1024;
-  std::vector<int> sparse_;
   std::array<size_t, kMaxTypes> collections_ = {};
   std::unique_ptr<ValueIndex> value_index_;
 

@@ -8,7 +8,6 @@ namespace kvasir {
 
 void DefragScan::restart() {
   db_ = slot_ = 0;
-  dict_ = KeyIndex::kAll;
   index_ = 0;
   skipped_ = false;
   unfinished_.clear();
@@ -17,7 +16,7 @@ void DefragScan::restart() {
 bool DefragScan::step(uint64_t until_us) {
   if (db_ == keyspace_.databases()) return false;
   Database& db = keyspace_.db(db_);
-  slot_ = db.next_with_dicts(slot_);
+  slot_ = db.next_with_dict(slot_);
   if (!unfinished_.empty()) {
     step_unfinished(db, until_us);
   } else if (slot_ < Database::kSlots) {
@@ -29,14 +28,9 @@ bool DefragScan::step(uint64_t until_us) {
   return true;
 }
 
-void DefragScan::step_slot(Database& db, SlotDicts& dicts, uint64_t until_us) {
-  if (dict_ == KeyIndex::kAll) {
-    const auto visit_entry = [&](Entry* e) { return visit(db, dicts, e, until_us); };
-    if (!dicts.keys.defrag(&index_, relocator, visit_entry)) dict_ = KeyIndex::kExpiring;
-  } else if (!dicts.expires.defrag(&index_, relocator)) {
-    dict_ = KeyIndex::kAll;
-    slot_++;
-  }
+void DefragScan::step_slot(Database& db, SlotDict& dict, uint64_t until_us) {
+  const auto visit_entry = [&](Entry* e) { return visit(db, e, until_us); };
+  if (!dict.keys.defrag(&index_, relocator, visit_entry)) slot_++;
 }
 
 void DefragScan::step_unfinished(Database& db, uint64_t until_us) {
@@ -53,9 +47,9 @@ void DefragScan::step_unfinished(Database& db, uint64_t until_us) {
 
 // Moving an entry keeps its walk bits (entry.h), so a snapshot that has yet to reach the entry is not
 // affected.
-Entry* DefragScan::visit(Database& db, SlotDicts& dicts, Entry* e, uint64_t until_us) {
+Entry* DefragScan::visit(Database& db, Entry* e, uint64_t until_us) {
   const uint64_t hits = relocator.hits;
-  if (relocator.should_move(e)) e = move_entry(db, dicts, e);
+  if (relocator.should_move(e)) e = move_entry(db, e);
   if (e->has_resident_buffer()) {
     e->set_buffer(relocator.relocate_buffer(e->buffer()));
   } else if (e->is_compressed()) {
@@ -71,14 +65,11 @@ Entry* DefragScan::visit(Database& db, SlotDicts& dicts, Entry* e, uint64_t unti
   return e;
 }
 
-Entry* DefragScan::move_entry(Database& db, SlotDicts& dicts, Entry* e) {
-  EntrySlot expiring;
-  if (e->has_expiry_slot()) expiring = dicts.expires.find_slot(e->key(), hash_bytes(e->key()));
+Entry* DefragScan::move_entry(Database& db, Entry* e) {
   const bool filed = e->type() == Type::kHash && FiledHash::deadline(e) != kNoExpiry;
   if (filed) db.hash_deadlines_.remove(e, FiledHash::deadline(e));
   e = relocator.move(e);
   if (filed) db.hash_deadlines_.add(e);
-  if (expiring) expiring.set(e);
   return e;
 }
 

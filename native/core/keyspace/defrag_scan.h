@@ -1,7 +1,7 @@
 // One pass over all databases that offers each of their allocations to a Relocator.
 //
 // Steps run only where any key could be deleted, so the only pointers to an entry are those that a deletion
-// updates: in the two dicts of its slot and in the index of hashes with expiring fields. The scan itself
+// updates: in the dict of its slot and in the index of hashes with expiring fields. The scan itself
 // keeps numbers and key names between steps, so the keyspace may change in any way.
 #pragma once
 
@@ -37,11 +37,11 @@ class DefragScan {
     bool moved;
   };
 
-  void step_slot(Database& db, SlotDicts& dicts, uint64_t until_us);
+  void step_slot(Database& db, SlotDict& dict, uint64_t until_us);
   void step_unfinished(Database& db, uint64_t until_us);
   // These two return the entry's address.
-  Entry* visit(Database& db, SlotDicts& dicts, Entry* e, uint64_t until_us);
-  Entry* move_entry(Database& db, SlotDicts& dicts, Entry* e);
+  Entry* visit(Database& db, Entry* e, uint64_t until_us);
+  Entry* move_entry(Database& db, Entry* e);
   bool may_scan_collection(const Entry& e);
   // Returns true if there is more to do.
   bool scan_collection(Entry* e, DefragCursor& cursor, uint64_t until_us);
@@ -50,7 +50,6 @@ class DefragScan {
   Keyspace& keyspace_;
   int db_ = 0;
   int slot_ = 0;
-  KeyIndex dict_ = KeyIndex::kAll;
   size_t index_ = 0;
   bool skipped_ = false;
   std::vector<UnfinishedKey> unfinished_;  // from the last bucket

@@ -13,16 +13,12 @@ constexpr int kSlotsPerRun = 4096, kSlotsPerIdleRun = 256;
 }  // namespace
 
 bool DictUpkeep::maintain(Database& db, int slot, bool rehash, uint64_t end) {
-  SlotDicts* d = db.mutable_slot(slot);
+  SlotDict* d = db.mutable_slot(slot);
   if (d == nullptr) return true;
-  for (const KeyIndex i : {KeyIndex::kAll, KeyIndex::kExpiring}) {
-    EntryDict& dict = d->dict(i);
-    dict.resize_if_needed();
-    if (!rehash || !dict.rehashing()) continue;
-    const uint64_t now = mono_us();
-    if (now >= end || dict.rehash_for(std::chrono::microseconds(end - now))) return false;
-  }
-  return true;
+  d->keys.resize_if_needed();
+  if (!rehash || !d->keys.rehashing()) return true;
+  const uint64_t now = mono_us();
+  return now < end && !d->keys.rehash_for(std::chrono::microseconds(end - now));
 }
 
 void DictUpkeep::run(bool rehash, int64_t hz) {
@@ -30,18 +26,13 @@ void DictUpkeep::run(bool rehash, int64_t hz) {
   const uint64_t end = mono_us() + 10000 / static_cast<uint64_t>(std::max<int64_t>(1, hz));
   int slots = kSlotsPerIdleRun;
   for (int i = 0; i < ks_.databases(); i++) {
-    const TableUsage& usage = ks_.db(i).table_usage();
-    if (rehash && usage.keys.rehashing + usage.expires.rehashing > 0) slots = kSlotsPerRun;
-    // Slots that are not reached here will be reported again by the next expiry scan.
-    for (const int slot : ks_.db(i).take_sparse_slots()) {
-      if (!maintain(ks_.db(i), slot, rehash, end)) return;
-    }
+    if (rehash && ks_.db(i).table_usage().rehashing > 0) slots = kSlotsPerRun;
   }
   const int all = ks_.databases() * (ks_.clustered() ? Database::kSlots : 1);
   for (int n = std::min(slots, all); n > 0; n--) {
     // The next run resumes at an unfinished slot.
     if (!maintain(ks_.db(db_), slot_, rehash, end)) return;
-    slot_ = ks_.db(db_).next_with_dicts(slot_ + 1);
+    slot_ = ks_.db(db_).next_with_dict(slot_ + 1);
     if (slot_ < Database::kSlots) continue;
     slot_ = 0;
     db_ = (db_ + 1) % ks_.databases();

@@ -101,8 +101,9 @@ bool EvictionSampler::pick_from_pool(KeyIndex from, Pick* out) {
     out->hash = hash_bytes(out->key);
     out->slot = best.slot;
     // Since it was sampled, the slot may have been migrated away and be importing again.
-    const Entry* const e = db.hidden(out->slot) ? nullptr : db.find(out->ref(), from);
-    if (e == nullptr || (filter_ != nullptr && !filter_(*e))) continue;
+    const Entry* const e = db.hidden(out->slot) ? nullptr : db.find(out->ref());
+    if (e == nullptr || (from == KeyIndex::kExpiring && e->expire_ms() == kNoExpiry)) continue;
+    if (filter_ != nullptr && !filter_(*e)) continue;
     if (rule_.order != EvictionOrder::kAdaptive || score(*e) >= rank.score) return true;
   }
   return false;
@@ -119,7 +120,7 @@ Database* EvictionSampler::choose_database(DatabaseShares& shares, KeyIndex from
 size_t EvictionSampler::sample(KeyIndex from, std::span<const Entry*> out) {
   Database* const db = choose_database(evictable_, from);
   if (db == nullptr) return 0;
-  return db->slot(db->random_slot(from, rng_))->dict(from).sample(rng_, out.data(), out.size());
+  return db->slot(db->random_slot(from, rng_))->sample(from, rng_, out);
 }
 
 bool EvictionSampler::pick_random(KeyIndex from, Pick* out) {
@@ -127,7 +128,7 @@ bool EvictionSampler::pick_random(KeyIndex from, Pick* out) {
   if (chosen == nullptr) return false;
   Database& db = *chosen;
   out->slot = db.random_slot(from, rng_);
-  const Entry* e = db.slot(out->slot)->dict(from).random(rng_);
+  const Entry* e = db.slot(out->slot)->random(from, rng_);
   out->db = &db;
   out->key.assign(e->key().data, e->key().size);
   out->hash = hash_bytes(e->key());
@@ -146,7 +147,7 @@ size_t EvictionSampler::draw(Database& db, size_t samples) {
 
 size_t EvictionSampler::draw_from_slot(Database& db, int slot, size_t samples) {
   const Entry* drawn[kMaxSamples];
-  size_t n = db.slot(slot)->dict(rule_.candidates).sample(rng_, drawn, samples);
+  size_t n = db.slot(slot)->sample(rule_.candidates, rng_, {drawn, samples});
   // A score needs only the entry's header.
   for (size_t i = 0; i < n; i++) prefetch(drawn[i]);
   if (filter_ != nullptr)

@@ -117,7 +117,6 @@ ExpireCycle::End ExpireCycle::run_keys(uint64_t start, uint64_t limit_us) {
   const auto effort_level = static_cast<uint64_t>(level());
   const int64_t acceptable = kAcceptableStalePerMille * (10 - level()) / 10;
   const uint64_t keys_per_step = kKeysPerStep + kKeysPerStep / 4 * effort_level;
-  const int last_slot = ks_.clustered() ? Database::kSlots - 1 : 0;
   uint64_t steps = 0;
 
   while (databases_left_ > 0 && database_quota_ > 0) {
@@ -138,20 +137,18 @@ ExpireCycle::End ExpireCycle::run_keys(uint64_t start, uint64_t limit_us) {
       uint64_t expired = 0;
       const int64_t samples_before = ttl_samples;
       bool wrapped = false, is_late = false;
-      // Empty buckets are cheap but not free, so the number of buckets visited is limited too.
-      for (uint64_t buckets = 0; sampled < want && buckets < want * 10 && !is_late; buckets++) {
-        db.expire_cursor =
-            db.scan(KeyIndex::kExpiring, db.expire_cursor, 0, last_slot, true, [&](const Entry* e) {
-              const int64_t ttl = e->expire_ms() - ks_.now_ms;
-              sampled++;
-              if (ttl < 0) {
-                ks_.delete_expired(db, ks_.ref(db, e->key()));
-                expired++;
-              } else if (ttl > 0) {
-                ttl_sum += ttl;
-                ttl_samples++;
-              }
-            });
+      while (sampled < want && !is_late) {
+        db.expire_cursor = db.scan_expiring(db.expire_cursor, [&](const Entry* e) {
+          const int64_t ttl = e->expire_ms() - ks_.now_ms;
+          sampled++;
+          if (ttl < 0) {
+            ks_.delete_expired(db, ks_.ref(db, e->key()));
+            expired++;
+          } else if (ttl > 0) {
+            ttl_sum += ttl;
+            ttl_samples++;
+          }
+        });
         if (db.expire_cursor == 0) {
           wrapped = true;
           break;
@@ -167,7 +164,7 @@ ExpireCycle::End ExpireCycle::run_keys(uint64_t start, uint64_t limit_us) {
       }
       surplus_ = std::min(kMaxSurplus, surplus_ + 1000 * static_cast<int64_t>(expired) -
                                            acceptable * static_cast<int64_t>(sampled));
-      again = !wrapped && db.expires_size() != 0 && (sampled == 0 || surplus_ > 0);
+      again = !wrapped && db.expires_size() != 0 && surplus_ > 0;
       const bool check = is_late || steps % kStepsPerCheck == 0;
       if (ttl_samples != 0 && (check || !again)) {
         average_ttl(db, ttl_sum, ttl_samples, ttl_steps);

@@ -1,7 +1,7 @@
 // Active expiry: deletes expired keys and hash fields that no command accesses.
 //
 // The algorithm is Valkey's (active-expire-effort 1..10). A slow cycle starts hz times a second and may use a
-// quarter of the time (more with more effort). It scans each database's expires dict, a few keys per step,
+// quarter of the time (more with more effort). It scans each database's keys with a deadline, a few per step,
 // and stays in a database while over 6 % of the recent samples (less with more effort) are expired. If a
 // cycle hits its time limit, fast cycles of 1 ms follow between event loop turns, with equally long pauses.
 //

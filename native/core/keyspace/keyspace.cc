@@ -67,10 +67,7 @@ void Keyspace::add(Database& db, const KeyRef& k, const EntryInsertPoint& room, 
   db.insert_at(k, room, e);
   if (snapshots_.active()) [[unlikely]]
     snapshots_.added(db.mutable_slot(k.slot), k.slot, *e);
-  if (e->has_expiry_slot() && e->expire_ms() != kNoExpiry) {
-    db.insert_expiring(k, e);
-    if (mode.replica) remember_replica_key(db, *e);
-  }
+  if (e->expire_ms() != kNoExpiry && mode.replica) remember_replica_key(db, *e);
   if (may_be_indexed(*e)) file(db, k.slot, e);
   if (e->type() != Type::kString) {
     db.count_collection(*e, true);
@@ -86,7 +83,6 @@ bool Keyspace::load(Database& db, const KeyRef& k, Entry* e) {
   e->set_lru(initial_access());
   db.insert_at(k, room, e);
   db.count_collection(*e, true);
-  if (e->expire_ms() != kNoExpiry) db.insert_expiring(k, e);
   if (may_be_indexed(*e)) file(db, k.slot, e);
   return true;
 }
@@ -96,20 +92,13 @@ void Keyspace::replace(Database& db, const KeyRef& k, EntrySlot slot, Entry* e) 
   const bool is_adopted = removing(db, k, old);
   e->set_lru(old->lru());
   e->set_walk_bits(db.slot(k.slot)->walk_bits);
-  const bool had = old->has_expiry_slot() && old->expire_ms() != kNoExpiry;
-  const bool has = e->has_expiry_slot() && e->expire_ms() != kNoExpiry;
+  const bool has_deadline = e->expire_ms() != kNoExpiry;
   slot.set(e);
+  if (has_deadline != slot.is_marked()) db.mark_expiring(k.slot, slot, has_deadline);
   db.rebook(k.slot, value_charge(*old), value_charge(*e));
   if (may_be_indexed(*old)) unindex_hash(db, k.slot, old);
   if (may_be_indexed(*e)) file(db, k.slot, e);
-  if (has && mode.replica) remember_replica_key(db, *e);
-  if (had && has) {
-    db.find_slot(k, KeyIndex::kExpiring).set(e);
-  } else if (had) {
-    db.erase_expiring(KeyRef(e->key(), k.hash, k.slot));
-  } else if (has) {
-    db.insert_expiring(k, e);
-  }
+  if (has_deadline && mode.replica) remember_replica_key(db, *e);
   DCHECK(old->type() != e->type() || descriptor_of(e->type()).make_index == nullptr);
   // As in Valkey, clients blocked on the new type are not woken: only adding or growing a key wakes them.
   if (old->type() != e->type()) {
@@ -137,8 +126,6 @@ Entry* Keyspace::take(Database& db, const KeyRef& k, const EntrySlot& slot) {
   Entry* e = db.erase_at(k, slot);
   db.count_collection(*e, false);
   if (may_be_indexed(*e)) unindex_hash(db, k.slot, e);
-  if (e->has_expiry_slot() && e->expire_ms() != kNoExpiry)
-    db.erase_expiring(KeyRef(e->key(), k.hash, k.slot));
   gone(db, k.key);
   return e;
 }
@@ -151,7 +138,7 @@ Entry* Keyspace::set_expire(Database& db, const KeyRef& k, EntrySlot slot, int64
   const bool had = e->has_expiry_slot() && e->expire_ms() != kNoExpiry;
   if (expire_ms == kNoExpiry) {
     if (!had) return e;
-    db.erase_expiring(KeyRef(e->key(), k.hash, k.slot));
+    db.mark_expiring(k.slot, slot, false);
     // The entry keeps its deadline field until the entry is next rebuilt, since the key may get a deadline
     // again.
     e->set_expire_ms(kNoExpiry);
@@ -165,7 +152,7 @@ Entry* Keyspace::set_expire(Database& db, const KeyRef& k, EntrySlot slot, int64
         e->set_encoding(
             Entry::string_encoding_once_expiring(e->encoding(), e->embedded_value().size, e->key().size));
       }
-      db.insert_expiring(k, e);
+      db.mark_expiring(k.slot, slot, true);
     }
     return e;
   }
@@ -177,7 +164,7 @@ Entry* Keyspace::set_expire(Database& db, const KeyRef& k, EntrySlot slot, int64
     file(db, k.slot, fresh);
   }
   Entry::free_shell(e);
-  db.insert_expiring(KeyRef(fresh->key(), k.hash, k.slot), fresh);
+  db.mark_expiring(k.slot, slot, true);
   return fresh;
 }
 
@@ -196,7 +183,7 @@ void Keyspace::store_held_target(const Collection& c, size_t booked) {
 std::vector<Keyspace::SlotSize> Keyspace::slot_sizes(int first, int last) const {
   std::vector<SlotSize> sizes(static_cast<size_t>(last - first) + 1);
   for (const auto& d : dbs_) {
-    for (int s = d->next_with_dicts(first); s <= last; s = d->next_with_dicts(s + 1)) {
+    for (int s = d->next_with_dict(first); s <= last; s = d->next_with_dict(s + 1)) {
       SlotSize& size = sizes[static_cast<size_t>(s - first)];
       size.keys += d->slot(s)->keys.size();
       size.charge += d->slot(s)->charge;
@@ -275,7 +262,7 @@ void Keyspace::exchange(Keyspace& other) {
 
 const Entry* Keyspace::random_entry(Database& db, Rng& rng) {
   for (int tries = db.size() == db.expires_size() ? 100 : 10000; db.size() > 0;) {
-    const SlotDicts* d = db.slot(0);
+    const SlotDict* d = db.slot(0);
     if (clustered_) {
       // Chooses a slot with a probability proportional to its number of keys.
       size_t target = rng.below(db.size());

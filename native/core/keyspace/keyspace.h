@@ -107,6 +107,10 @@ struct ServerMode {
   bool replica = false;  // the primary enforces deadlines
 };
 
+// Whether a new cluster node is loading files that a standalone server may have written. Compaction rules
+// then work between slots, as they did for that server.
+enum class StandaloneReplay : uint8_t { kNone, kRunning, kHasCrossedSlots };
+
 class Keyspace : public AccessContext {
  public:
   Keyspace(int databases, bool clustered, Signals* signals);
@@ -204,7 +208,7 @@ class Keyspace : public AccessContext {
   [[nodiscard]] size_t keys_in_slot(int slot) const {
     size_t n = 0;
     for (const auto& d : dbs_) {
-      if (const SlotDicts* dicts = d->slot(slot)) n += dicts->keys.size();
+      if (const SlotDict* dict = d->slot(slot)) n += dict->keys.size();
     }
     return n;
   }
@@ -310,7 +314,8 @@ class Keyspace : public AccessContext {
   [[nodiscard]] bool is_loading() const { return mode.load == ServerMode::Load::kBlocking; }
   bool replica_read_only = true;
   bool expire_paused = false;  // CLIENT PAUSE, failover
-  bool import_mode = false;    // import-mode: the import source enforces deadlines
+  mutable StandaloneReplay standalone_replay = StandaloneReplay::kNone;
+  bool import_mode = false;  // import-mode: the import source enforces deadlines
   bool lazyfree_expire = true, lazyfree_server_del = true;
   // The mean memory of a key that may be evicted, from a recent sample. Kept only beside protected databases.
   size_t evictable_key_bytes = 0;

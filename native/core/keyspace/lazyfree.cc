@@ -25,10 +25,7 @@ void free_in_background(size_t objects, Release release) {
 
 void free_contents(Database::Contents&& contents) {
   const Database::Contents c = std::move(contents);
-  c.for_each_slot([](SlotDicts& dicts) {
-    dicts.expires.clear([](Entry*) {});
-    dicts.keys.clear([](Entry* e) { value_destroy(e); });
-  });
+  c.for_each_slot([](SlotDict& dict) { dict.keys.clear([](Entry* e) { value_destroy(e); }); });
 }
 
 void lazyfree_entry(Entry* e) {

@@ -34,7 +34,7 @@ void verify_charges(Keyspace& ks) {
   for (int id = 0; id < ks.databases(); id++) {
     const Database& db = ks.db(id);
     size_t visible = 0;
-    for (int s = db.next_with_dicts(0); s < Database::kSlots; s = db.next_with_dicts(s + 1)) {
+    for (int s = db.next_with_dict(0); s < Database::kSlots; s = db.next_with_dict(s + 1)) {
       CHECK(db.slot(s)->charge == recount_slot(db, s));
       if (!db.hidden(s)) visible += db.slot(s)->charge;
     }

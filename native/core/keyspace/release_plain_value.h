@@ -9,10 +9,10 @@ namespace kvasir {
 // which replaces `e` if the bytes were embedded. The caller must store the new form in it.
 //
 // A buffer that unsent replies still hold counts as their copy from now on (engine/memory/client_limits.h).
-[[nodiscard]] inline Entry* release_plain_value(SlotDicts& dicts, Entry* e) {
+[[nodiscard]] inline Entry* release_plain_value(SlotDict& dict, Entry* e) {
   if (e->embedded()) {
     Entry* const shell = Entry::make_buffer(e->key(), nullptr, e->expire_ms());
-    dicts.substitute(*e, shell);
+    dict.substitute(*e, shell);
     Entry::free_shell(e);
     return shell;
   }

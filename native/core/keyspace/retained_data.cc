@@ -38,24 +38,24 @@ bool RetainedSize::refine() {
 FlushedDatabase::FlushedDatabase(Database::Contents&& taken, SnapshotMemory* memory)
     : contents(std::move(taken)), size(memory, SnapshotCharge::Account::kFlushed) {
   size.add(contents.hash_deadlines.bytes());
-  contents.for_each_slot([this](SlotDicts& dicts) { unmeasured_.push_back(&dicts); });
+  contents.for_each_slot([this](SlotDict& dict) { unmeasured_.push_back(&dict); });
   if (!contents.slots.empty())
-    size.add(contents.slots.bytes() + unmeasured_.size() * mem_good_size(sizeof(SlotDicts)));
+    size.add(contents.slots.bytes() + unmeasured_.size() * mem_good_size(sizeof(SlotDict)));
 }
 
 FlushedDatabase::~FlushedDatabase() { lazyfree_contents(std::move(contents)); }
 
 bool FlushedDatabase::measure() {
   if (unmeasured_.empty()) return false;
-  const SlotDicts& dicts = *unmeasured_.back();
-  ScanAhead<const EntryDict> ahead(&dicts.keys, cursor_);
+  const SlotDict& dict = *unmeasured_.back();
+  ScanAhead<const EntryDict> ahead(&dict.keys, cursor_);
   for (unsigned n = 0; n < kChainsPerStep; n++) {
     cursor_ = ahead.step([&](const Entry* e) {
       size.add(*e);
       cold_bytes += e->cold_bytes();
     });
     if (cursor_ != 0) continue;
-    size.add(dicts.keys.mem_bytes() + dicts.expires.mem_bytes());
+    size.add(dict.keys.mem_bytes());
     unmeasured_.pop_back();
     break;
   }

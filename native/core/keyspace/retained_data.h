@@ -52,7 +52,7 @@ class FlushedDatabase {
   size_t cold_bytes = 0;  // in a tier's file, as far as measured
 
  private:
-  std::vector<const SlotDicts*> unmeasured_;
+  std::vector<const SlotDict*> unmeasured_;
   uint64_t cursor_ = 0;  // the scan cursor in the last element of unmeasured_
 };
 

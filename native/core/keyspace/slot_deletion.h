@@ -22,15 +22,15 @@ class SlotDeletion {
     std::vector<std::string> found;
     for (; chains > 0 && db_ < ks.databases(); chains--) {
       Database& db = ks.db(db_);
-      const SlotDicts* const dicts = db.slot(slot_);
-      if (dicts == nullptr || dicts->keys.empty()) {
+      const SlotDict* const dict = db.slot(slot_);
+      if (dict == nullptr || dict->keys.empty()) {
         db_++;
         cursor_ = 0;
         continue;
       }
       found.clear();
       // The scan wraps around until the dict is empty, since keys may have been added meanwhile.
-      cursor_ = dicts->keys.scan(cursor_, [&](const Entry* e) { found.push_back(e->key().str()); });
+      cursor_ = dict->keys.scan(cursor_, [&](const Entry* e) { found.push_back(e->key().str()); });
       for (const std::string& key : found) {
         KeyWriter writer(ks, db, ks.ref(db, key), Lookup::kRaw);
         if (!writer.exists()) continue;

@@ -9,11 +9,11 @@ namespace kvasir {
 size_t SlotDirectory::rank_of(int slot) const {
   const size_t word = word_of(slot);
   return index_->ranks[word] +
-         static_cast<size_t>(std::popcount(index_->with_dicts[word] & (bit_of(slot) - 1)));
+         static_cast<size_t>(std::popcount(index_->with_dict[word] & (bit_of(slot) - 1)));
 }
 
-SlotDicts* SlotDirectory::find_packed(int slot) const {
-  if (empty() || (index_->with_dicts[word_of(slot)] & bit_of(slot)) == 0) return nullptr;
+SlotDict* SlotDirectory::find_packed(int slot) const {
+  if (empty() || (index_->with_dict[word_of(slot)] & bit_of(slot)) == 0) return nullptr;
   return dicts_[rank_of(slot)].get();
 }
 
@@ -29,25 +29,25 @@ int SlotDirectory::next_bit(int slot, const Word& word_at) const {
   return static_cast<int>(word * 64) + std::countr_zero(rest);
 }
 
-int SlotDirectory::next_with_dicts(int slot) const {
-  return next_bit(slot, [this](size_t word) { return index_->with_dicts[word]; });
+int SlotDirectory::next_with_dict(int slot) const {
+  return next_bit(slot, [this](size_t word) { return index_->with_dict[word]; });
 }
 
 int SlotDirectory::next_listed(KeyIndex i, int slot) const {
   return next_bit(slot, [this, i](size_t word) { return listed(i)[word]; });
 }
 
-int SlotDirectory::next_unlisted_with_dicts(int slot) const {
+int SlotDirectory::next_unlisted_with_dict(int slot) const {
   return next_bit(slot,
-                  [this](size_t word) { return index_->with_dicts[word] & ~listed(KeyIndex::kAll)[word]; });
+                  [this](size_t word) { return index_->with_dict[word] & ~listed(KeyIndex::kAll)[word]; });
 }
 
 void SlotDirectory::pack() {
-  Vector<std::unique_ptr<Dicts>> packed;
+  Vector<std::unique_ptr<CountedDict>> packed;
   packed.reserve(index_->count);
   for (int slot = 0; slot < kSlots; slot++) {
     if (slot % 64 == 0) index_->ranks[word_of(slot)] = static_cast<uint16_t>(packed.size());
-    if (auto& dicts = dicts_[static_cast<size_t>(slot)]) packed.push_back(std::move(dicts));
+    if (auto& dict = dicts_[static_cast<size_t>(slot)]) packed.push_back(std::move(dict));
   }
   dicts_ = std::move(packed);
   is_packed_ = true;
@@ -56,27 +56,27 @@ void SlotDirectory::pack() {
 void SlotDirectory::unpack() {
   is_packed_ = false;
   int slot = -1;
-  for (auto& dicts : std::exchange(dicts_, Vector<std::unique_ptr<Dicts>>(kSlots))) {
-    slot = next_with_dicts(slot + 1);
-    dicts_[static_cast<size_t>(slot)] = std::move(dicts);
+  for (auto& dict : std::exchange(dicts_, Vector<std::unique_ptr<CountedDict>>(kSlots))) {
+    slot = next_with_dict(slot + 1);
+    dicts_[static_cast<size_t>(slot)] = std::move(dict);
   }
 }
 
-SlotDicts& SlotDirectory::create(int slot, TableUsage* usage) {
+SlotDict& SlotDirectory::create(int slot, dict::Usage* usage) {
   DCHECK(find(slot) == nullptr);
   if (empty()) index_ = std::make_unique<Index>();
   if (dicts_.size() == kMaxPacked) unpack();
-  index_->with_dicts[word_of(slot)] |= bit_of(slot);
+  index_->with_dict[word_of(slot)] |= bit_of(slot);
   index_->count++;
-  auto dicts = std::make_unique<Dicts>(usage);
-  if (!is_packed_) return *(dicts_[static_cast<size_t>(slot)] = std::move(dicts));
+  auto dict = std::make_unique<CountedDict>(usage);
+  if (!is_packed_) return *(dicts_[static_cast<size_t>(slot)] = std::move(dict));
   for (size_t word = word_of(slot) + 1; word < kWords; word++) index_->ranks[word]++;
-  return **dicts_.insert(dicts_.begin() + static_cast<ptrdiff_t>(rank_of(slot)), std::move(dicts));
+  return **dicts_.insert(dicts_.begin() + static_cast<ptrdiff_t>(rank_of(slot)), std::move(dict));
 }
 
 void SlotDirectory::erase(int slot) {
   DCHECK(find(slot) != nullptr && (listed(KeyIndex::kAll)[word_of(slot)] & bit_of(slot)) == 0);
-  index_->with_dicts[word_of(slot)] &= ~bit_of(slot);
+  index_->with_dict[word_of(slot)] &= ~bit_of(slot);
   if (--index_->count == 0) {
     *this = {};
   } else if (is_packed_) {
@@ -98,7 +98,7 @@ int SlotDirectory::random_listed(KeyIndex i, Rng& rng) {
     sums.reserve(index_->count);
     uint64_t keys = 0;
     for (int slot = next_listed(i, 0); slot < kSlots; slot = next_listed(i, slot + 1)) {
-      keys += find(slot)->dict(i).size();
+      keys += find(slot)->size(i);
       sums.push_back(keys << kSlotBits | static_cast<uint64_t>(slot));
     }
     CHECK(keys > 0);

@@ -18,19 +18,23 @@ constexpr size_t kFurtherElements = 65536;
 // The largest keys of a sample count only for themselves, so that one huge key is not taken for thousands.
 constexpr size_t kOutliers = 8;
 
-// Returns `count` of the dicts' `keys` entries, or all if there are no more.
-std::vector<const Entry*> sample_entries(const std::vector<const EntryDict*>& dicts, size_t keys,
-                                         size_t count) {
+// Returns `count` of the slots' `keys` entries in `index`, or all if there are no more.
+std::vector<const Entry*> sample_entries(const std::vector<const SlotDict*>& slots, KeyIndex index,
+                                         size_t keys, size_t count) {
   std::vector<const Entry*> sample;
   Rng rng;
   size_t passed = 0;
-  for (const EntryDict* dict : dicts) {
-    passed += dict->size();
-    if (keys <= count) {
-      EntryDict::ConstIterator it(*dict);
-      while (const Entry* e = it.next()) sample.push_back(e);
+  for (const SlotDict* slot : slots) {
+    passed += slot->size(index);
+    if (keys > count) {
+      while (sample.size() < passed * count / keys) sample.push_back(slot->random(index, rng));
+    } else if (index == KeyIndex::kExpiring) {
+      const size_t first = sample.size();
+      sample.resize(passed);
+      slot->keys.sample_marked(rng, sample.data() + first, passed - first);
     } else {
-      while (sample.size() < passed * count / keys) sample.push_back(dict->random(rng));
+      EntryDict::ConstIterator it(slot->keys);
+      while (const Entry* e = it.next()) sample.push_back(e);
     }
   }
   return sample;
@@ -39,27 +43,27 @@ std::vector<const Entry*> sample_entries(const std::vector<const EntryDict*>& di
 }  // namespace
 
 std::vector<const Entry*> sample_database(const Database& db, size_t count) {
-  std::vector<const EntryDict*> dicts;
-  for (int s = db.next_with_dicts(0); s < Database::kSlots; s = db.next_with_dicts(s + 1))
-    dicts.push_back(&db.slot(s)->keys);
-  return sample_entries(dicts, db.all_keys(), count);
+  std::vector<const SlotDict*> dicts;
+  for (int s = db.next_with_dict(0); s < Database::kSlots; s = db.next_with_dict(s + 1))
+    dicts.push_back(db.slot(s));
+  return sample_entries(dicts, KeyIndex::kAll, db.all_keys(), count);
 }
 
 KeySample sample_keys(Keyspace& ks, const SlotMask& slots, KeyIndex index, const DatabaseFilter& databases) {
-  std::vector<const EntryDict*> dicts;
+  std::vector<const SlotDict*> dicts;
   size_t keys = 0, tables = 0;
   for (int id = 0; id < ks.databases(); id++) {
     const Database& db = ks.db(id);
     if (databases && !databases(db)) continue;
-    for (int s = db.next_with_dicts(0); s < Database::kSlots; s = db.next_with_dicts(s + 1)) {
-      const SlotDicts* const slot = slots[static_cast<size_t>(s)] ? db.slot(s) : nullptr;
-      if (slot == nullptr || slot->dict(index).empty()) continue;
-      keys += dicts.emplace_back(&slot->dict(index))->size();
-      tables += slot->expires.mem_bytes() +
-                (index == KeyIndex::kAll ? sizeof(SlotDicts) + slot->keys.mem_bytes() : 0);
+    for (int s = db.next_with_dict(0); s < Database::kSlots; s = db.next_with_dict(s + 1)) {
+      const SlotDict* const slot = slots[static_cast<size_t>(s)] ? db.slot(s) : nullptr;
+      if (slot == nullptr || slot->size(index) == 0) continue;
+      keys += dicts.emplace_back(slot)->size(index);
+      // Keys with a deadline have their share of the table, which shrinks without them.
+      tables += (sizeof(SlotDict) + slot->keys.mem_bytes()) * slot->size(index) / slot->keys.size();
     }
   }
-  std::vector<const Entry*> sample = sample_entries(dicts, keys, kSampledKeys);
+  std::vector<const Entry*> sample = sample_entries(dicts, index, keys, kSampledKeys);
   std::ranges::sort(sample);
   sample.erase(std::unique(sample.begin(), sample.end()), sample.end());
   // The value that a long command is writing must not be read.
@@ -73,7 +77,7 @@ size_t directory_bytes_for(Keyspace& ks, const SlotMask& slots, const DatabaseFi
     const Database& db = ks.db(id);
     if (databases && !databases(db)) continue;
     size_t occupied = 0;
-    for (int s = db.next_with_dicts(0); s < Database::kSlots; s = db.next_with_dicts(s + 1)) {
+    for (int s = db.next_with_dict(0); s < Database::kSlots; s = db.next_with_dict(s + 1)) {
       if (slots[static_cast<size_t>(s)] && !db.slot(s)->keys.empty()) occupied++;
     }
     bytes += SlotDirectory::bytes_for(occupied);

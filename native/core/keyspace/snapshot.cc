@@ -28,7 +28,7 @@ constexpr size_t kOpenCollectionBytes = 512;
 constexpr uint64_t kMaintainStepUs = 500;
 
 bool is_due(const DictScan& scan, const Entry& e) {
-  return ((e.walk_bits() ^ scan.dicts->walk_bits) & (1U << scan.bit)) != 0;
+  return ((e.walk_bits() ^ scan.dict->walk_bits) & (1U << scan.bit)) != 0;
 }
 
 void flip_walk_bit(const DictScan& scan, Entry* e) {
@@ -56,7 +56,7 @@ bool is_cheap_to_copy(const Entry& e) {
 // the scan's walk bit and returns true.
 template <class Visit, class Pause>
 bool scan_dict(DictScan& scan, uint64_t until_us, const Visit& visit, const Pause& pause) {
-  ScanAhead<EntryDict> ahead(&scan.dicts->keys, scan.cursor);
+  ScanAhead<EntryDict> ahead(&scan.dict->keys, scan.cursor);
   std::vector<Entry*> chain;
   const bool may_be_slow = MemoryAccount::current().has_slow_strings();
   for (unsigned n = 1;; n++) {
@@ -77,14 +77,13 @@ bool scan_dict(DictScan& scan, uint64_t until_us, const Visit& visit, const Paus
     if (scan.cursor == 0) break;
     if (pause() || ((may_be_slow || n % kChainsPerClockCheck == 0) && mono_us() >= until_us)) return false;
   }
-  scan.dicts->scans[scan.bit] = nullptr;
+  scan.dict->scans[scan.bit] = nullptr;
   return true;
 }
 
 bool belongs_to(const DictRef& ref, const Database::Contents& contents) {
-  const SlotDicts* const dicts =
-      contents.slots.empty() ? contents.single.get() : contents.slots.find(ref.slot);
-  return dicts != nullptr && ref.dicts == dicts;
+  const SlotDict* const dict = contents.slots.empty() ? contents.single.get() : contents.slots.find(ref.slot);
+  return dict != nullptr && ref.dict == dict;
 }
 
 template <class List>
@@ -124,7 +123,7 @@ void SnapshotWalk::catch_up(uint64_t until_us) {
   if (deferred_->has_removed()) return deliver_removed();
   if (!deferred_->has_changed()) return;
   const auto [scan, key] = deferred_->any_changed();
-  Entry* const e = scan->dicts->keys.find(key, hash_bytes(key));
+  Entry* const e = scan->dict->keys.find(key, hash_bytes(key));
   CHECK(e != nullptr && is_due(*scan, *e));
   claim_entry(*scan, e);
   deliver(*scan, e, Cause::kScan);
@@ -183,7 +182,7 @@ void SnapshotWalk::deliver(const DictRef& home, int db, Entry* e, const KeyHisto
   const KeyHistory::OldEntry old =
       history == nullptr ? KeyHistory::OldEntry(nullptr, nullptr) : history->restore(e);
   if (old != nullptr) e = old.get();
-  const bool outlives_call = home.dicts != nullptr && (history == nullptr || history->undo_bytes() == 0);
+  const bool outlives_call = home.dict != nullptr && (history == nullptr || history->undo_bytes() == 0);
   if (e->is_cold() && target_.wants_values()) [[unlikely]] {
     refused_ = !target_.entry(db, home.slot, *resident_copy(*e));
   } else if (!outlives_call || !try_open(home, db, e, cause)) {
@@ -259,16 +258,16 @@ std::unique_ptr<SnapshotWalk> Snapshots::start(std::vector<std::unique_ptr<Datab
     if (!target->wants_database(db->id())) continue;
     SnapshotTarget::Size& size = sizes[static_cast<size_t>(db->id())];
     // Includes the hidden slots of an import.
-    for (int slot = db->next_with_dicts(0); slot < Database::kSlots; slot = db->next_with_dicts(slot + 1)) {
-      SlotDicts* const dicts = db->mutable_slot(slot);
-      if (dicts->keys.empty() || (wanted && !wanted(slot))) continue;
-      const unsigned bit = find_free_bit(*dicts);
+    for (int slot = db->next_with_dict(0); slot < Database::kSlots; slot = db->next_with_dict(slot + 1)) {
+      SlotDict* const dict = db->mutable_slot(slot);
+      if (dict->keys.empty() || (wanted && !wanted(slot))) continue;
+      const unsigned bit = find_free_bit(*dict);
       if (bit == kMost) return nullptr;
-      walk->scans_.push_back({{dicts, slot, nullptr}, walk.get(), db->id(), bit, 0});
-      dicts->scans[bit] = &walk->scans_.back();
-      dicts->walk_bits ^= 1U << bit;
-      size.keys += dicts->keys.size();
-      size.expires += dicts->expires.size();
+      walk->scans_.push_back({{dict, slot, nullptr}, walk.get(), db->id(), bit, 0});
+      dict->scans[bit] = &walk->scans_.back();
+      dict->walk_bits ^= 1U << bit;
+      size.keys += dict->keys.size();
+      size.expires += dict->keys.marked();
     }
     walk->keys_ += size.keys;
   }
@@ -276,17 +275,17 @@ std::unique_ptr<SnapshotWalk> Snapshots::start(std::vector<std::unique_ptr<Datab
   return walk;
 }
 
-unsigned Snapshots::find_free_bit(const SlotDicts& dicts) {
+unsigned Snapshots::find_free_bit(const SlotDict& dict) {
   for (;;) {
-    const auto bit = std::find(dicts.scans.begin(), dicts.scans.end(), nullptr) - dicts.scans.begin();
+    const auto bit = std::find(dict.scans.begin(), dict.scans.end(), nullptr) - dict.scans.begin();
     if (bit < kMost || abandoned_.empty()) return static_cast<unsigned>(bit);
     // Abandoned scans that maintain() has not finished still own walk bits, so finish one now.
     sweep(UINT64_MAX);
   }
 }
 
-void Snapshots::hand_over(const SlotDicts& dicts, Entry* e) {
-  for (const DictScan* scan : dicts.scans) {
+void Snapshots::hand_over(const SlotDict& dict, Entry* e) {
+  for (const DictScan* scan : dict.scans) {
     if (scan == nullptr || !claim_entry(*scan, e) || scan->walk == nullptr) continue;
     const size_t bytes = scan->walk->defers() ? value_cheap_duplicate_bytes(*e) : 0;
     bytes != 0 ? scan->walk->owner_.adopt_duplicate(*scan, *e, bytes)
@@ -304,9 +303,9 @@ void Snapshots::adopt_duplicate(const DictScan& scan, const Entry& e, size_t byt
   adopted_.add(bytes);
 }
 
-void Snapshots::before_undoable_change(const SlotDicts& dicts, Entry* e, const Undo* undo, size_t max_bytes) {
-  if (is_cheap_to_copy(*e)) return hand_over(dicts, e);
-  for (const DictScan* scan : dicts.scans) {
+void Snapshots::before_undoable_change(const SlotDict& dict, Entry* e, const Undo* undo, size_t max_bytes) {
+  if (is_cheap_to_copy(*e)) return hand_over(dict, e);
+  for (const DictScan* scan : dict.scans) {
     if (scan == nullptr || scan->walk == nullptr || !is_due(*scan, *e)) continue;
     SnapshotWalk& walk = *scan->walk;
     if (walk.defers()) {
@@ -322,13 +321,13 @@ void Snapshots::before_undoable_change(const SlotDicts& dicts, Entry* e, const U
   }
 }
 
-bool Snapshots::adopt(const SlotDicts& dicts, Entry* e) {
+bool Snapshots::adopt(const SlotDict& dict, Entry* e) {
   enforce_ceiling();
   // An open collection is kept by retain().
   const bool is_opened = value_is_worth_opening(*e, open_from);
   size_t bytes = 0;
   uint8_t owners = 0;
-  for (const DictScan* scan : dicts.scans) {
+  for (const DictScan* scan : dict.scans) {
     if (scan == nullptr || !claim_entry(*scan, e) || scan->walk == nullptr) continue;
     if (is_opened || !scan->walk->defers()) {
       scan->walk->deliver(*scan, e, SnapshotWalk::Cause::kWrite);
@@ -373,12 +372,12 @@ void Snapshots::discard_deferred_key() {
   }
 }
 
-void Snapshots::added(SlotDicts* dicts, int slot, const Entry& e) {
+void Snapshots::added(SlotDict* dict, int slot, const Entry& e) {
   if (!value_walked(e)) return;
   for (SnapshotWalk* walk : walks_) {
     const auto open = walk->open_by_value_.find(e.pointer<const void>());
     if (open == walk->open_by_value_.end()) continue;
-    open->second->dicts = dicts;
+    open->second->dict = dict;
     open->second->slot = slot;
   }
 }
@@ -481,7 +480,7 @@ bool Snapshots::give_up_cold_values(size_t min_cold_bytes) {
     any = true;
     while (starts_with_flushed(walk->open_)) walk->close(walk->open_.begin());
     for (; starts_with_flushed(walk->scans_); walk->scans_.pop_front())
-      walk->scans_.front().dicts->scans[walk->scans_.front().bit] = nullptr;
+      walk->scans_.front().dict->scans[walk->scans_.front().bit] = nullptr;
   }
   return any;
 }

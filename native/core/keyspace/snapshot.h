@@ -40,10 +40,10 @@ namespace kvasir {
 class Snapshots;
 class SnapshotWalk;
 
-// Identifies the dicts of one slot. Walks refer to dicts, not databases, so SWAPDB and FLUSHDB do not disturb
+// Identifies the dict of one slot. Walks refer to dicts, not databases, so SWAPDB and FLUSHDB do not disturb
 // them.
 struct DictRef {
-  SlotDicts* dicts;
+  SlotDict* dict;
   int slot;
   std::shared_ptr<FlushedDatabase> flushed;  // owns the dicts after a flush
 };
@@ -144,16 +144,16 @@ class Snapshots {
   // Whether Keyspace has to report its changes.
   [[nodiscard]] bool active() const { return active_; }
   // Called before an undelivered entry is edited, or moves to another key.
-  [[gnu::noinline]] static void hand_over(const SlotDicts& dicts, Entry* e);
+  [[gnu::noinline]] static void hand_over(const SlotDict& dict, Entry* e);
   // Called instead before its deadline changes, or with `undo` as UndoLog::record().
-  [[gnu::noinline]] static void before_undoable_change(const SlotDicts& dicts, Entry* e,
+  [[gnu::noinline]] static void before_undoable_change(const SlotDict& dict, Entry* e,
                                                        const Undo* undo = nullptr, size_t max_bytes = 0);
   // Called instead before it is deleted or replaced. Returns true if walks have taken it over. Its walk bits
   // then hold their number.
-  [[gnu::noinline]] bool adopt(const SlotDicts& dicts, Entry* e);
+  [[gnu::noinline]] bool adopt(const SlotDict& dict, Entry* e);
   // Called after an entry was added. Its value may be an open collection that has moved from another key or
   // database, and the walks must learn its new place.
-  void added(SlotDicts* dicts, int slot, const Entry& e);
+  void added(SlotDict* dict, int slot, const Entry& e);
   // Called before an entry or a database is destroyed. Returns true if walks need it and have taken it over.
   bool retain(Entry* e);
   bool retain(Database::Contents* contents);
@@ -205,7 +205,7 @@ class Snapshots {
   // Frees one of the keys that ended walks have left.
   void discard_deferred_key();
   // Returns a walk bit of the dict that no scan owns, or kMost.
-  unsigned find_free_bit(const SlotDicts& dicts);
+  unsigned find_free_bit(const SlotDict& dict);
   // Continues the oldest abandoned scan.
   void sweep(uint64_t until_us);
   bool maintain_once(uint64_t until_us);

@@ -37,9 +37,8 @@ int64_t zero_copy_threshold(const Settings& s) {
 bool needs_upkeep(Keyspace& keyspace) {
   for (int i = 0; i < keyspace.databases(); i++) {
     const Database& db = keyspace.db(i);
-    const TableUsage& usage = db.table_usage();
     if (db.all_expires() > 0 || !db.hash_deadlines().empty()) return true;
-    if (usage.keys.rehashing + usage.expires.rehashing > 0) return true;
+    if (db.table_usage().rehashing > 0) return true;
   }
   return false;
 }

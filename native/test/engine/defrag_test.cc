@@ -138,8 +138,13 @@ TEST(moves_between_random_commands_change_no_reply) {
   // The expiry indexes still lead to every key and field.
   for (Store* store : {&moved, &still}) {
     Keyspace& ks = store->core.keyspace;
-    EntryDict::ConstIterator expiring(ks.db(0).slot(0)->expires);
-    while (const Entry* e = expiring.next()) CHECK(ks.db(0).find(ks.ref(0, e->key())) == e);
+    size_t expiring = 0;
+    uint64_t cursor = 0;
+    do {
+      cursor = ks.db(0).scan_expiring(
+          cursor, [&](const Entry* e) { expiring += e->expire_ms() != kNoExpiry ? 1 : 0; });
+    } while (cursor != 0);
+    CHECK_EQ(expiring, ks.db(0).expires_size());
     ks.now_ms += 1'000'000;
     for (bool looked = true; looked;) ks.expire_fields(ks.db(0), 100, &looked);
     CHECK_EQ(ks.db(0).dated_hashes(), 0U);

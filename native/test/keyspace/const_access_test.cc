@@ -16,9 +16,8 @@ constexpr bool kPointsToConst = std::is_const_v<std::remove_pointer_t<std::remov
 template <class D>
 concept GivesWritableEntries =
     requires(D& db, KeyRef k) { db.find_slot(k); } ||
-    requires(D& db, KeyRef k) { db.insert_expiring(k, nullptr); } ||
-    requires(D& db, KeyRef k) { db.erase_expiring(k); } || requires(D& db) { db.mutable_slot(0); } ||
-    requires(D& db) { db.slot_for_insert(0); } ||
+    requires(D& db, EntrySlot at) { db.mark_expiring(0, at, true); } ||
+    requires(D& db) { db.mutable_slot(0); } || requires(D& db) { db.slot_for_insert(0); } ||
     requires(D& db, KeyRef k) { db.find_or_prepare(k, nullptr); } ||
     requires(D& db, KeyRef k) { db.slot(0)->keys.find_slot(k.key, k.hash); };
 static_assert(!GivesWritableEntries<Database>);
@@ -60,7 +59,8 @@ void check_lookups(Keyspace& ks, Database& db, const KeyRef& k, Rng& rng) {
   ASSERT_READ_ONLY(db.slot(0)->keys.find(k.key, k.hash));
   ASSERT_READ_ONLY(db.slot(0)->keys.random(rng));
   ASSERT_READ_ONLY(EntryDict::ConstIterator(db.slot(0)->keys).next());
-  db.scan(KeyIndex::kAll, 0, 0, 0, false, [](auto* e) { ASSERT_READ_ONLY(e); });
+  db.scan(0, 0, 0, [](auto* e) { ASSERT_READ_ONLY(e); });
+  db.scan_expiring(0, [](auto* e) { ASSERT_READ_ONLY(e); });
 }
 
 void check_values(const Entry& e, Rng& rng) {

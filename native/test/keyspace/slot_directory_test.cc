@@ -12,19 +12,19 @@ using namespace kvasir;
 
 namespace {
 
-void check_against(const SlotDirectory& directory, const std::map<int, const SlotDicts*>& model) {
+void check_against(const SlotDirectory& directory, const std::map<int, const SlotDict*>& model) {
   for (int slot = 0; slot < SlotDirectory::kSlots; slot++) {
     const auto next = model.lower_bound(slot);
     const bool has_dicts = next != model.end() && next->first == slot;
     CHECK(directory.find(slot) == (has_dicts ? next->second : nullptr));
-    CHECK_EQ(directory.next_with_dicts(slot), next == model.end() ? SlotDirectory::kSlots : next->first);
+    CHECK_EQ(directory.next_with_dict(slot), next == model.end() ? SlotDirectory::kSlots : next->first);
   }
 }
 
 TEST(dicts_keep_their_slots_while_the_directory_is_packed_and_unpacked) {
-  TableUsage usage;
+  dict::Usage usage;
   SlotDirectory directory;
-  std::map<int, const SlotDicts*> model;
+  std::map<int, const SlotDict*> model;
   Rng rng(1);
   for (const size_t slots : {1, 1024, 1025, 513, 512, 3000, 40, 0}) {
     while (model.size() != slots) {

@@ -167,6 +167,28 @@ test('a new node keeps a journal that deletes compaction rules between slots', a
   expect(await node!.send('DEBUG', 'DIGEST')).toBe(digest);
 });
 
+test.each([
+  ['journal', [], []],
+  ['journal, in durable mode', [], wholeOptions()],
+  ['AOF', ['--appendonly', 'yes'], wholeOptions()],
+])('a new node keeps the samples that a rule between slots has put in its %s', async (_, given, added) => {
+  const [node] = await groupNodes(1);
+  const options = ['--save', '3600 1', '--enable-debug-command', 'yes', ...given];
+  await node!.start(options);
+  const replies = await say(
+    await node!.connect(),
+    ...['TS.CREATE a', 'TS.CREATE b', 'TS.CREATERULE a b AGGREGATION sum 10'],
+    ...['TS.ADD a 1 2', 'TS.ADD a 2 3', 'TS.ADD a 11 4', 'TS.GET b'],
+  );
+  expect(replies.at(-1)).toEqual([0, '5']);
+  const digest = await node!.send('DEBUG', 'DIGEST');
+  for (let starts = 0; starts < 2; starts++) {
+    await node!.kill();
+    await node!.start([...options, '--cluster-enabled', 'yes', ...added]);
+    expect(await node!.send('DEBUG', 'DIGEST')).toBe(digest);
+  }
+});
+
 test("a new node replays the commands of another server's AOF that reach other slots", async () => {
   const dir = temporaryDirectory();
   const commands = ['RPUSH l 1 2', 'MSET w1 9 w2 3', 'SORT l BY w* GET w* STORE sorted', 'TS.ADD t 1 5'];

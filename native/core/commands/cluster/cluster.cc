@@ -35,8 +35,8 @@ void keyslot_command(Call& call) {
 }
 
 size_t keys_of(const Call& call, int64_t slot) {
-  const SlotDicts* const dicts = call.db().slot(static_cast<int>(slot));
-  return dicts == nullptr || call.core.moved_slots.test(static_cast<size_t>(slot)) ? 0 : dicts->keys.size();
+  const SlotDict* const dict = call.db().slot(static_cast<int>(slot));
+  return dict == nullptr || call.core.moved_slots.test(static_cast<size_t>(slot)) ? 0 : dict->keys.size();
 }
 
 void countkeysinslot_command(Call& call) {

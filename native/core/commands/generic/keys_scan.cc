@@ -107,7 +107,7 @@ void keys_command(Call& call) {
   int64_t n = 0;
   for (int s = only >= 0 ? only : db.next_slot(KeyIndex::kAll, 0); s >= 0;
        s = only >= 0 ? -1 : db.next_slot(KeyIndex::kAll, s + 1)) {
-    const SlotDicts* d = db.slot(s);
+    const SlotDict* d = db.slot(s);
     if (d == nullptr || db.hidden(s)) continue;
     EntryDict::ConstIterator it(d->keys);
     for (const Entry* e = it.next(); e != nullptr && call.within_output_limit(); e = it.next()) {
@@ -136,7 +136,7 @@ uint64_t scan_slots(Call& call, const ScanOptions& options, uint64_t cursor, int
   // Bound the work in a sparse table to 10 * COUNT steps.
   uint64_t steps = static_cast<uint64_t>(options.count) * 10;
   do {
-    cursor = db.scan(KeyIndex::kAll, cursor, first, last, false, visit);
+    cursor = db.scan(cursor, first, last, visit);
   } while (cursor != 0 && steps-- != 0 && sampled < options.count);
   return cursor;
 }

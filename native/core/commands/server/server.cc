@@ -20,7 +20,7 @@ void dbsize_command(Call& call) { call.reply().integer(static_cast<int64_t>(call
 bool has_accepted_data(const Core& core, const Database& db) {
   if (core.keyspace.whole.contains(db.id()))
     return core.accepted_slots.test(static_cast<size_t>(slot_of_whole_database(db.id())));
-  for (int slot = db.next_with_dicts(0); slot < Database::kSlots; slot = db.next_with_dicts(slot + 1)) {
+  for (int slot = db.next_with_dict(0); slot < Database::kSlots; slot = db.next_with_dict(slot + 1)) {
     if (core.accepted_slots.test(static_cast<size_t>(slot)) && !db.slot(slot)->keys.empty()) return true;
   }
   return false;
@@ -60,7 +60,7 @@ std::vector<Entry*> take_all_keys(Keyspace& ks, Database& db) {
   std::vector<Entry*> entries;
   entries.reserve(db.all_keys());
   std::vector<std::string> names;
-  for (int slot = db.next_with_dicts(0); slot < Database::kSlots; slot = db.next_with_dicts(slot + 1)) {
+  for (int slot = db.next_with_dict(0); slot < Database::kSlots; slot = db.next_with_dict(slot + 1)) {
     for (uint64_t cursor = 0; db.slot(slot) != nullptr && !db.slot(slot)->keys.empty(); names.clear()) {
       cursor = db.slot(slot)->keys.scan(cursor, [&](const Entry* e) { names.push_back(e->key().str()); });
       for (const std::string& name : names) {

@@ -10,7 +10,11 @@ namespace {
 
 // A restored value can name any key.
 bool can_link(const Keyspace& ks, int db, Slice a, Slice b) {
-  return a != b && ks.slot_of(db, a) == ks.slot_of(db, b);
+  if (a == b) return false;
+  if (ks.slot_of(db, a) == ks.slot_of(db, b)) return true;
+  if (ks.standalone_replay == StandaloneReplay::kNone) return false;
+  ks.standalone_replay = StandaloneReplay::kHasCrossedSlots;
+  return true;
 }
 
 const Series* peek_other(const Keyspace& ks, Database& db, Slice own, const Text& other) {

@@ -21,7 +21,6 @@ namespace {
 
 // A table doubles when it is full, and has overflow buckets before that. So about 4 of 7 slots are in use.
 constexpr size_t kTableBytesPerKey = sizeof(dict::Bucket) / 4;
-constexpr size_t kDeadlineBytes = sizeof(int64_t) + kTableBytesPerKey;
 // These bound the tool's memory for trial indexes, and the time that a server spends on trial compression.
 constexpr size_t kMaxTrialIndexedBytes = size_t{16} << 20, kMaxTrialCompressedBytes = size_t{256} << 10;
 
@@ -164,7 +163,7 @@ size_t NeedEstimate::new_table_bytes(DatabaseTotals& database, int db, Slice key
   const size_t slots = database.slots.count();
   const size_t directory = SlotDirectory::bytes_for(slots + 1) - SlotDirectory::bytes_for(slots);
   database.slots.set(slot);
-  return directory + mem_good_size(sizeof(SlotDicts)) + sizeof(dict::Bucket);
+  return directory + mem_good_size(sizeof(SlotDict)) + sizeof(dict::Bucket);
 }
 
 void NeedEstimate::add_to_indexes(DatabaseTotals& database, const Entry& e, size_t bytes) {
@@ -184,7 +183,7 @@ void NeedEstimate::add(int db, Entry& e, bool expires, size_t replaced) {
   const size_t stored = stored_bytes(e);
   double bytes = static_cast<double>(stored) - static_cast<double>(replaced);
   if (replaced == 0) {
-    bytes += static_cast<double>(kTableBytesPerKey + (expires ? kDeadlineBytes : 0) +
+    bytes += static_cast<double>(kTableBytesPerKey + (expires ? sizeof(int64_t) : 0) +
                                  new_table_bytes(database, db, e.key()));
     add_to_indexes(database, e, stored);
   }

@@ -13,7 +13,7 @@ namespace kvasir {
 namespace {
 
 // Returns whether it has changed the string. The entry may be replaced.
-bool recompress(const Database& db, SlotDicts& dicts, Entry* e) {
+bool recompress(const Database& db, SlotDict& dict, Entry* e) {
   const PlainString value(*e);
   const size_t size = value.bytes().size;
   if (!e->is_compressed() && !may_compress(value.bytes())) return false;
@@ -27,7 +27,7 @@ bool recompress(const Database& db, SlotDicts& dicts, Entry* e) {
   if (e->is_compressed()) {
     CompressedString::destroy(e->compressed());
   } else {
-    e = release_plain_value(dicts, e);
+    e = release_plain_value(dict, e);
   }
   e->set_compressed(
       CompressedString::create(frame, size, encoder == nullptr ? nullptr : encoder->dictionary()));
@@ -53,18 +53,18 @@ bool Recompression::takes(const Database& db, const Entry& e) const {
 bool Recompression::step(const Keyspace& ks, Database& db, uint64_t until_us) {
   DCHECK(!ks.has_open_writer());
   std::vector<Entry*> chain;
-  for (; slot_ < Database::kSlots; slot_ = db.next_with_dicts(slot_ + 1), cursor_ = 0) {
-    SlotDicts* const dicts = db.mutable_slot(slot_);
-    if (dicts == nullptr) continue;
+  for (; slot_ < Database::kSlots; slot_ = db.next_with_dict(slot_ + 1), cursor_ = 0) {
+    SlotDict* const dict = db.mutable_slot(slot_);
+    if (dict == nullptr) continue;
     do {
       if (mono_us() >= until_us) return true;
       chain.clear();
-      const uint64_t next = dicts->keys.scan(cursor_, [&](Entry* e) {
+      const uint64_t next = dict->keys.scan(cursor_, [&](Entry* e) {
         if (!ks.hold().covers(e) && takes(db, *e)) chain.push_back(e);
       });
       // One long value can take a whole slice. The next one meets the chain again, and no longer takes it.
       for (Entry* e : chain) {
-        if (recompress(db, *dicts, e) && mono_us() >= until_us) return true;
+        if (recompress(db, *dict, e) && mono_us() >= until_us) return true;
       }
       cursor_ = next;
     } while (cursor_ != 0);

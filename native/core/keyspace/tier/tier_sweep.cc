@@ -116,12 +116,12 @@ MemoryShares TierSweep::sample(const EvictionRule& rule) {
   return shares;
 }
 
-SlotDicts* TierSweep::find_dicts() {
+SlotDict* TierSweep::find_dicts() {
   for (; db_ < ks_.databases(); db_++, slot_ = 0, cursor_ = 0) {
     Database& db = ks_.db(db_);
-    for (; slot_ < Database::kSlots; slot_ = db.next_with_dicts(slot_ + 1), cursor_ = 0) {
-      SlotDicts* const dicts = db.mutable_slot(slot_);
-      if (dicts != nullptr && !dicts->keys.empty()) return dicts;
+    for (; slot_ < Database::kSlots; slot_ = db.next_with_dict(slot_ + 1), cursor_ = 0) {
+      SlotDict* const dict = db.mutable_slot(slot_);
+      if (dict != nullptr && !dict->keys.empty()) return dict;
     }
   }
   db_ = 0;
@@ -133,14 +133,14 @@ TierSweep::Step TierSweep::step(size_t wanted, bool takes_any) {
     lap_ = {};
     file_.mark_for_cleaning();
   }
-  SlotDicts* const dicts = find_dicts();
-  if (dicts == nullptr) {
+  SlotDict* const dict = find_dicts();
+  if (dict == nullptr) {
     is_in_lap_ = false;
     return {.ends_lap = true};
   }
   Step step;
   const size_t write_limit = lap_.written_bytes + std::clamp<size_t>(wanted, 1, kBytesPerSweepStep);
-  ScanAhead<EntryDict> ahead(&dicts->keys, cursor_);
+  ScanAhead<EntryDict> ahead(&dict->keys, cursor_);
   for (unsigned n = 0; n < kChainsPerSweepStep && lap_.written_bytes < write_limit; n++) {
     cursor_ = ahead.step([&](Entry* e) {
       step.visited_keys++;
@@ -153,12 +153,12 @@ TierSweep::Step TierSweep::step(size_t wanted, bool takes_any) {
         lap_.met_bytes += e->string_size();
         met_[met_count_++ % met_.size()] = {idleness(*e), age(*e), nearness_of_deadline(*e),
                                             e->string_size()};
-        if (wanted != 0 && (takes_any || is_idle(*e))) step.moved_bytes += move(*dicts, e);
+        if (wanted != 0 && (takes_any || is_idle(*e))) step.moved_bytes += move(*dict, e);
       }
     }
     chain_.clear();
     if (cursor_ != 0) continue;
-    slot_ = ks_.db(db_).next_with_dicts(slot_ + 1);
+    slot_ = ks_.db(db_).next_with_dict(slot_ + 1);
     break;
   }
   lap_.moved_bytes += step.moved_bytes;
@@ -170,11 +170,11 @@ size_t TierSweep::move_key(Database& db, const KeyRef& k) {
   return slot && can_move(*slot.get()) ? move(*db.mutable_slot(k.slot), slot.get()) : 0;
 }
 
-size_t TierSweep::move(SlotDicts& dicts, Entry* e) {
+size_t TierSweep::move(SlotDict& dict, Entry* e) {
   DCHECK(!ks_.has_open_writer());
   ColdRef ref{};
   if (file_.is_full() || !file_.append(e->string_value(nullptr), TierFile::Purpose::kMove, &ref)) return 0;
-  release_plain_value(dicts, e)->set_cold_ref(ref);
+  release_plain_value(dict, e)->set_cold_ref(ref);
   lap_.written_bytes += ref.size();
   return ref.size();
 }

@@ -58,10 +58,10 @@ class TierSweep {
   [[nodiscard]] bool can_move(const Entry& e) const;
   bool is_idle(const Entry& e);
   // Returns the bytes moved.
-  size_t move(SlotDicts& dicts, Entry* e);
+  size_t move(SlotDict& dict, Entry* e);
   void clean(Entry* e);
   // Returns nullptr at the end of the lap.
-  SlotDicts* find_dicts();
+  SlotDict* find_dicts();
 
   Keyspace& ks_;
   TierFile& file_;

@@ -288,7 +288,6 @@ RdbLoader::Step RdbLoader::read_opcode(RdbOpcode code) {
       activity_ = "read-len";
       if (!in.length(&keys) || !in.length(&expires)) return Step::kShort;
       room_keys_ = keys;
-      room_expires_ = expires;
       return Step::kNext;
     case RdbOpcode::kSlotInfo:
       // Written by Redis and by release candidates; see "slot-info" in note_field().
@@ -441,8 +440,7 @@ bool RdbLoader::note_field(Slice name, const std::string& value) {
     // NOLINTNEXTLINE(cert-err34-c): these are only size hints, and are capped below
     if (sscanf(text, "%i,%" SCNu64 ",%" SCNu64, &slot, &keys, &expires) < 3) return false;
     if (ks_.clustered() && !ks_.whole.contains(db_->id()) && slot >= 0 && slot < Database::kSlots) {
-      db_->reserve(KeyIndex::kAll, slot, source_->plausible_count(keys, kMinEntryBytes));
-      db_->reserve(KeyIndex::kExpiring, slot, source_->plausible_count(expires, kMinEntryBytes));
+      db_->reserve(slot, source_->plausible_count(keys, kMinEntryBytes));
     }
   } else if (is(kOpenSlotsField)) {
     // Slot states in a local file are stale; only the primary's apply.
@@ -459,10 +457,9 @@ void RdbLoader::make_room() {
   // For a database with many slots, the "slot-info" fields give the sizes per slot.
   if (!ks_.clustered() || ks_.whole.contains(db_->id())) {
     const int slot = ks_.slot_of(db_->id(), {});
-    db_->reserve(KeyIndex::kAll, slot, source_->plausible_count(room_keys_, kMinEntryBytes));
-    db_->reserve(KeyIndex::kExpiring, slot, source_->plausible_count(room_expires_, kMinEntryBytes));
+    db_->reserve(slot, source_->plausible_count(room_keys_, kMinEntryBytes));
   }
-  room_keys_ = room_expires_ = 0;
+  room_keys_ = 0;
 }
 
 RdbLoader::Step RdbLoader::refuse_value(uint8_t type) {
@@ -478,7 +475,7 @@ RdbLoader::Step RdbLoader::refuse_value(uint8_t type) {
 
 RdbLoader::Step RdbLoader::read_entry(uint8_t type) {
   RdbSource& in = *source_;
-  if (room_keys_ != 0 || room_expires_ != 0) make_room();
+  if (room_keys_ != 0) make_room();
   Slice name;
   activity_ = "read-key";
   if (!in.string(&name, &scratch_) || name.size > std::numeric_limits<uint32_t>::max()) return Step::kShort;

@@ -127,7 +127,7 @@ class RdbLoader final : private RdbSource::Pacer {
   Database* db_ = nullptr;
   Attributes attributes_;
   // The RESIZEDB hints, applied when the next key arrives.
-  uint64_t room_keys_ = 0, room_expires_ = 0;
+  uint64_t room_keys_ = 0;
   uint64_t empty_keys_ = 0, emptied_hashes_ = 0, keys_with_metadata_ = 0;
   std::string key_, name_, scratch_;
   // For error reports: the current phase, and the RDB type of the current key (-1 between keys).

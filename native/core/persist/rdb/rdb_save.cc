@@ -151,11 +151,11 @@ void RdbFileTarget::select(RdbWriter& to, int db) {
 // Writes the table size hints: slot, keys, keys with a deadline, hashes with field deadlines.
 void RdbFileTarget::enter_slot(int slot) {
   slot_ = slot;
-  const SlotDicts* d = ks_.db(db_).slot(slot);
+  const SlotDict* d = ks_.db(db_).slot(slot);
   if (d == nullptr) return;
   char text[96];
   const int n =
-      snprintf(text, sizeof text, "%d,%zu,%zu,%zu", slot, d->keys.size(), d->expires.size(), d->dated_hashes);
+      snprintf(text, sizeof text, "%d,%zu,%zu,%zu", slot, d->keys.size(), d->keys.marked(), d->dated_hashes);
   RdbWriter to = out();
   rdb_write_field(to, "slot-info", {text, static_cast<size_t>(n)});
 }
@@ -169,9 +169,9 @@ bool deliver_all(Keyspace& ks, SnapshotTarget& target, const std::function<void(
   for (int i = 0; i < ks.databases(); i++) {
     Database& db = ks.db(i);
     // Includes hidden slots.
-    for (int s = db.next_with_dicts(0); s < Database::kSlots; s = db.next_with_dicts(s + 1)) {
-      const SlotDicts* const dicts = db.slot(s);
-      const bool is_complete = scan_reading_ahead(dicts->keys, [&](const Entry& e) {
+    for (int s = db.next_with_dict(0); s < Database::kSlots; s = db.next_with_dict(s + 1)) {
+      const SlotDict* const dict = db.slot(s);
+      const bool is_complete = scan_reading_ahead(dict->keys, [&](const Entry& e) {
         if (!(e.is_cold() ? target.entry(i, s, *resident_copy(e)) : target.entry(i, s, e))) return false;
         after_each();
         return true;

@@ -79,14 +79,14 @@ std::optional<KeysBySlot> list_small_slots(const Coverage& coverage, const Datab
   KeysBySlot keys;
   size_t count = 0;
   for (const auto& [slot, target] : coverage.open) {
-    const SlotDicts* const dicts = db.slot(static_cast<int>(slot));
-    if (dicts == nullptr) continue;
-    count += dicts->keys.size();
+    const SlotDict* const dict = db.slot(static_cast<int>(slot));
+    if (dict == nullptr) continue;
+    count += dict->keys.size();
     if (count > kMaxKeysOfOpenSlots) return std::nullopt;
     std::string& list = keys[slot];
     uint64_t cursor = 0;
     do {
-      cursor = dicts->keys.scan(cursor, [&](const Entry* e) {
+      cursor = dict->keys.scan(cursor, [&](const Entry* e) {
         if (has_document(live.index(), overlay.get(), e->key())) put_string(e->key(), &list);
       });
     } while (cursor != 0);

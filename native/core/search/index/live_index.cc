@@ -183,14 +183,14 @@ void LiveIndex::scan_step() {
   const Database& database = keyspace_.db(db);
   KeyScan& scan = *scan_;
   scan.begun = true;
-  for (; scan.slot < Database::kSlots; scan.slot = database.next_with_dicts(scan.slot + 1), scan.cursor = 0) {
-    const SlotDicts* const dicts = database.slot(scan.slot);
-    if (dicts == nullptr || dicts->keys.empty()) continue;
-    scan.cursor = dicts->keys.scan(scan.cursor, [&](const Entry* e) {
+  for (; scan.slot < Database::kSlots; scan.slot = database.next_with_dict(scan.slot + 1), scan.cursor = 0) {
+    const SlotDict* const dict = database.slot(scan.slot);
+    if (dict == nullptr || dict->keys.empty()) continue;
+    scan.cursor = dict->keys.scan(scan.cursor, [&](const Entry* e) {
       scan.keys++;
       scan.members.for_each_covering(e->key(), [&](LiveIndex& member) { member.update(e->key(), e); });
     });
-    if (scan.cursor == 0) scan.slot = database.next_with_dicts(scan.slot + 1);
+    if (scan.cursor == 0) scan.slot = database.next_with_dict(scan.slot + 1);
     break;
   }
   scan.done = scan.slot >= Database::kSlots;

@@ -1,10 +1,12 @@
-// The hash tables of one slot's keys.
+// The hash table of one slot's keys.
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <span>
 
 #include "base/hashing/hash.h"
+#include "base/math/rng.h"
 #include "base/memory/memory_account.h"
 #include "base/prefetch.h"
 #include "dict/dict.h"
@@ -16,6 +18,7 @@ namespace kvasir {
 struct EntryTraits {
   using Elem = Entry*;
   static constexpr bool kTracksUsage = true;
+  static constexpr bool kHasMarks = true;  // an entry is marked exactly while it has a deadline
   static bool growth_allowed(size_t bytes, double) {
     const size_t limit = MemoryAccount::current().table_growth_limit;
     return limit == 0 || used_memory() + bytes <= limit + MemoryAccount::current().tier_room;
@@ -46,23 +49,20 @@ struct KeyRef {
   KeyRef(Slice k, uint64_t h, int s) : key(k), hash(h), slot(s) {}
 };
 
-// The two dicts of a slot.
+// All keys, or those with a deadline.
 enum class KeyIndex : uint8_t { kAll, kExpiring };
 
 struct DictScan;
 
-// Totals over all slots of a database.
-struct TableUsage {
-  dict::Usage keys, expires;
-};
-
 // The keys of one slot (of the whole database outside cluster mode).
-struct SlotDicts {
-  explicit SlotDicts(TableUsage* usage) : keys(&usage->keys), expires(&usage->expires) {}
+struct SlotDict {
+  explicit SlotDict(dict::Usage* usage) : keys(usage) {}
   EntryDict keys;
-  EntryDict expires;
-  EntryDict& dict(KeyIndex i) { return i == KeyIndex::kAll ? keys : expires; }
-  [[nodiscard]] const EntryDict& dict(KeyIndex i) const { return i == KeyIndex::kAll ? keys : expires; }
+  [[nodiscard]] size_t size(KeyIndex i) const { return i == KeyIndex::kAll ? keys.size() : keys.marked(); }
+  // Precondition: size(i) > 0.
+  const Entry* random(KeyIndex i, Rng& rng) const;
+  // See Dict::sample().
+  size_t sample(KeyIndex i, Rng& rng, std::span<const Entry*> out) const;
   // Puts `fresh`, which has the same key and deadline, in the place of `old`, and gives it that one's access
   // data and walk bits. For a value that only changes its form, so that no observer needs to know.
   void substitute(const Entry& old, Entry* fresh);
