@@ -218,6 +218,15 @@ TEST(one_cycle_empties_a_slot_that_shrinks_meanwhile) {
   }
 }
 
+TEST(the_cycles_keep_their_pace_when_a_mass_expiry_shrinks_the_table) {
+  Fixture f(1);
+  f.fill(0, 60'000, 10, "due");
+  f.fill(0, 3000, 1'000'000, "later");
+  f.ks.now_ms += 11;
+  f.cycle.begin(10);
+  CHECK_EQ(f.ks.db(0).size(), 3000U);
+}
+
 TEST(one_cycle_finds_a_few_due_keys_among_many_without_a_deadline) {
   for (const bool clustered : {false, true}) {
     Fixture f(1, clustered);

@@ -50,6 +50,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <optional>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -337,7 +338,7 @@ class Dict {
   // of reversed bits. That order is the same for all sizes, so m may differ from step to step. By invariant
   // (I1) above, the cursor's class is one whole chain, or a part of one chain if a shrink has already moved
   // the class.
-  template <class F>
+  template <bool kOnlyMarked = false, class F>
   uint64_t scan(uint64_t cursor, F&& emit) {
     if (table_[0] == nullptr) return 0;
     const ScanClass c = scan_class(cursor);
@@ -349,8 +350,8 @@ class Dict {
     Bucket* const top = &table_[c.table][c.index];
 
     pause_rehash();
-    for_chain(top, [](uint64_t word) { prefetch(elem_of(word)); });
-    for_chain(top, [&](uint64_t word) {
+    for_chain<kOnlyMarked>(top, [](uint64_t word) { prefetch(elem_of(word)); });
+    for_chain<kOnlyMarked>(top, [&](uint64_t word) {
       const Elem e = elem_of(word);
       if (part) {
         const uint64_t h = known ? known_hash(word, c.index, base) : Traits::hash(Traits::key(e));
@@ -504,31 +505,20 @@ class Dict {
     const unsigned t = s.table();
     const auto chain = static_cast<size_t>(s.top() - table_[t]);
     DCHECK(chain < buckets(t));
-    is_marked ? count_mark(t, chain) : marks_[t].remove(buckets(t), chain, 1);
+    is_marked ? count_mark(t, chain) : marks_[t].remove(buckets(t), in_scan_order(t, chain), 1);
   }
 
-  // Calls emit(ConstElem) for the marked elements of one chain, and returns the next cursor, 0 at the end.
-  // emit may change the dict as in scan(). The order is that of memory, array 0 first. The scan starts again
-  // if its array is gone, so it misses an element only if the dict returns to that size between two steps.
+  // As scan(), but it emits only marked elements, and skips the chains that have none.
   template <class F>
   uint64_t scan_marked(uint64_t cursor, const F& emit) {
-    MarkedChain at = marked_chain_from(resume_point(cursor));
-    if (at.chain == dict::MarkIndex::kNoChain) return 0;
-    Bucket* const top = &table_[at.table][at.chain];
+    const std::optional<uint64_t> start = skip_unmarked(cursor);
+    if (!start) return 0;
     const size_t size_before = size();
-    pause_rehash();
-    for_marked(top, [](uint64_t word) { prefetch(elem_of(word)); });
-    for_marked(top, [&](uint64_t word) { emit(ConstElem{elem_of(word)}); });
-    if (paused_ == 1 && top->chained()) close_holes(at.table, top);
-    at = marked_chain_from({at.table, at.chain + 1});
-    cursor = 0;
-    if (at.chain != dict::MarkIndex::kNoChain) {
-      kvasir::prefetch(&table_[at.table][at.chain]);
-      cursor = (at.chain + 1) << kExpBits | exp_[at.table];
-    }
-    resume_rehash();
+    cursor = scan<true>(*start, [&](ConstElem e) { emit(e); });
     // Erases have not advanced a resize while it was paused.
     if (size() < size_before) rehash_step(kChainsPerOp);
+    if (cursor != 0) cursor = skip_unmarked(cursor).value_or(0);
+    prefetch_scan_bucket(cursor);
     return cursor;
   }
 
@@ -538,13 +528,18 @@ class Dict {
     count = std::min(count, marked());
     if (count == 0) return 0;
     const size_t rank = rng.below(marked());
-    const unsigned t = rank < marks_[0].total() ? 0 : 1;
-    const auto start = marks_[t].position_of(buckets(t), t == 0 ? rank : rank - marks_[0].total());
-    size_t skipped = start.skipped, n = 0;
-    for (MarkedChain at{t, start.chain}; n < count; at.chain++) {
-      at = marked_chain_from(at);
-      if (at.chain == dict::MarkIndex::kNoChain) at = marked_chain_from({0, 0});
-      for_marked(&table_[at.table][at.chain], [&](uint64_t word) {
+    unsigned t = rank < marks_[0].total() ? 0 : 1;
+    auto [at, skipped] = marks_[t].position_of(buckets(t), t == 0 ? rank : rank - marks_[0].total());
+    for (size_t i = 0; i < dict::MarkIndex::kChainsPerLeaf; i++)
+      kvasir::prefetch(&table_[t][in_scan_order(t, at + i)]);
+    size_t n = 0;
+    for (; n < count; at++) {
+      // The two arrays form a ring.
+      while ((at = marks_[t].next_chain(buckets(t), at)) == dict::MarkIndex::kNoChain) {
+        t ^= 1;
+        at = 0;
+      }
+      for_chain<true>(&table_[t][in_scan_order(t, at)], [&](uint64_t word) {
         if (skipped > 0) {
           skipped--;
         } else if (n < count) {
@@ -751,38 +746,33 @@ class Dict {
   }
 
   // Calls f(slot word) along a chain. f may erase elements and insert others as long as rehashing is paused.
-  template <class F>
+  template <bool kOnlyMarked = false, class F>
   static void for_chain(const Bucket* b, F&& f) {
     for (; b != nullptr; b = b->child()) {
       for (unsigned pos = 0; pos < dict::kSlots; pos++) {
-        if ((b->filled() >> pos & 1) != 0) f(b->slots[pos]);
+        if ((b->filled() >> pos & 1) != 0 && (!kOnlyMarked || (b->slots[pos] & kMark) != 0)) f(b->slots[pos]);
       }
     }
   }
-  template <class F>
-  static void for_marked(const Bucket* b, const F& f) {
-    for_chain(b, [&](uint64_t word) {
-      if ((word & kMark) != 0) f(word);
-    });
-  }
 
-  struct MarkedChain {
-    unsigned table;
-    size_t chain;
-  };
-  // A cursor of scan_marked() is 1 + the next chain, above the exponent of the array's size.
-  static constexpr unsigned kExpBits = 6;
-  [[nodiscard]] MarkedChain resume_point(uint64_t cursor) const {
-    for (unsigned t = 0; cursor != 0 && t < 2; t++) {
-      if (table_[t] != nullptr && exp_[t] == cursor % (1U << kExpBits)) return {t, (cursor >> kExpBits) - 1};
-    }
-    return {0, 0};
+  // A MarkIndex numbers the chains in the order of scan(), which no resize changes. Active expiry relies on
+  // that: the keys after its cursor are those that it has not seen for the longest time. This function is its
+  // own inverse.
+  [[nodiscard]] size_t in_scan_order(unsigned t, size_t chain) const {
+    return dict::reverse_bits(chain) >> 1 >> (63 - exp_[t]);
   }
-  // The first chain from `from` on that may have a mark. Array 1 follows array 0.
-  [[nodiscard]] MarkedChain marked_chain_from(MarkedChain from) const {
-    const size_t chain = marks_[from.table].next_chain(buckets(from.table), from.chain);
-    if (chain != dict::MarkIndex::kNoChain || from.table == 1) return {from.table, chain};
-    return {1, marks_[1].next_chain(buckets(1), 0)};
+  // The first cursor from this one on whose step may emit a marked element.
+  [[nodiscard]] std::optional<uint64_t> skip_unmarked(uint64_t cursor) const {
+    std::optional<uint64_t> first;
+    for (unsigned t = 0; t < 2; t++) {
+      const size_t from = in_scan_order(t, cursor);
+      const size_t at = marks_[t].next_chain(buckets(t), from);
+      if (at == from) return cursor;
+      if (at == dict::MarkIndex::kNoChain) continue;
+      const uint64_t chain = in_scan_order(t, at);
+      if (!first || scan_passed(*first, chain)) first = chain;
+    }
+    return first;
   }
   void count_mark(unsigned t, size_t chain) {
     const size_t chains = size_t{1} << exp_[t];
@@ -790,7 +780,7 @@ class Dict {
       marks_[t].allocate(chains);
       if constexpr (kTracksUsage) usage_->mark_bytes += mark_bytes(t);
     }
-    marks_[t].add(chains, chain);
+    marks_[t].add(chains, in_scan_order(t, chain));
   }
   [[nodiscard]] size_t mark_bytes([[maybe_unused]] unsigned t) const {
     if constexpr (kHasMarks) {
@@ -969,7 +959,7 @@ class Dict {
       }
     }
     if constexpr (kHasMarks) {
-      if (moved_marks != 0) marks_[0].remove(buckets(0), index, moved_marks);
+      if (moved_marks != 0) marks_[0].remove(buckets(0), in_scan_order(0, index), moved_marks);
     }
     free_children(0, top);
     top->meta = 0;

@@ -22,7 +22,7 @@ namespace kvasir::dict {
 
 class MarkIndex {
  public:
-  static constexpr size_t kNoChain = SIZE_MAX;
+  static constexpr size_t kChainsPerLeaf = 8, kNoChain = SIZE_MAX;
 
   // The mark of a rank is the one after `skipped` others, in the chains from `chain` on.
   struct Position {
@@ -59,7 +59,7 @@ class MarkIndex {
   [[nodiscard]] Position position_of(size_t chains, size_t rank) const;
 
  private:
-  static constexpr size_t kChainsPerLeaf = 8, kFanOut = 16;
+  static constexpr size_t kFanOut = 16;
   static constexpr uint32_t kOneMark = 1U << kChainsPerLeaf;
 
   static size_t leaves_for(size_t chains) { return std::max<size_t>(chains / kChainsPerLeaf, 1); }

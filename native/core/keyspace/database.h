@@ -96,7 +96,7 @@ class Database {
     return scan_slots(KeyIndex::kAll, cursor, first, last,
                       [&](const EntryDict& keys, uint64_t at) { return keys.scan(at, emit); });
   }
-  // One step of a scan of the keys that have a deadline, with the guarantees of Dict::scan_marked.
+  // One step of a scan of the keys that have a deadline, with the same guarantees.
   template <class F>
   uint64_t scan_expiring(uint64_t cursor, const F& emit) {
     return scan_slots(KeyIndex::kExpiring, cursor, 0, kSlots - 1,

@@ -97,7 +97,7 @@ TEST(a_scan_that_erases_misses_nothing_while_the_dict_shrinks) {
     cursor = numbers.dict.scan_marked(cursor, [&](const uint32_t* number) { numbers.erase(*number); });
   } while (cursor != 0);
   CHECK_EQ(numbers.dict.size(), 300U);
-  CHECK(numbers.dict.buckets(0) < 4096);
+  CHECK(numbers.dict.rehashing() || numbers.dict.buckets(0) < 4096);
 }
 
 TEST(a_scan_misses_nothing_while_the_dict_grows) {

@@ -38,7 +38,7 @@ int64_t first_spare_descriptor() {
   return static_cast<int64_t>(std::min<rlim_t>(limit.rlim_cur, INT64_MAX)) - kSpareDescriptors;
 }
 
-bool is_loopback_ip(const std::string& ip) { return SocketAddress{.ip = ip}.loopback(); }
+bool is_loopback_ip(const std::string& ip) { return SocketAddress{.ip = ip, .path = {}}.loopback(); }
 bool is_ipv6(const std::string& ip) { return ip.find(':') != std::string::npos; }
 bool is_link_local(const std::string& ip) { return ip.starts_with("fe80:"); }
 
@@ -211,7 +211,8 @@ Connection* Router::serve_as_primary(UnreadClient client, const RouteNode& self)
 }
 
 void Router::relay(UnreadClient client, const RouteNode& target) {
-  RelayDestination to{.port = target.port_for(client.port),
+  RelayDestination to{.routes = {},
+                      .port = target.port_for(client.port),
                       .keepalive_s = core_.settings.tcp_keepalive_s,
                       .timeout_s = core_.settings.timeout_s,
                       .first_spare_descriptor = first_spare_descriptor()};
