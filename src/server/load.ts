@@ -35,8 +35,8 @@ export async function loadFile(
   if (!server.ended && sections === undefined) await aof.start.open();
   if (server.ended) return;
   journal.start();
+  if (hasCrossedSlots && sections === undefined) replaceReplayedCommands(server);
   if (journal.needsSave) await saveFirstSnapshot(server);
-  else if (hasCrossedSlots) replaceReplayedCommands(server);
   if (server.ended) return;
   server.node?.loaded();
   // Not earlier, because a node identifies its copy by the files as they were loaded.
@@ -109,11 +109,11 @@ async function saveFirstSnapshot(server: Parts): Promise<void> {
 }
 
 /** Only a new node replays them as their server did, so this precedes its claim of slots. @throws ServerError */
-function replaceReplayedCommands({ aof, journal, log, rdb }: Parts): void {
+function replaceReplayedCommands({ aof, log, rdb }: Parts): void {
   log.warning(
     'Compaction rules between two slots stop working in a cluster. Saving the samples that they have written.',
   );
-  const isSaved = aof.hasBase ? !aof.foundAtStart || aof.rewriteNow() : !journal.isLive || rdb.save();
+  const isSaved = aof.hasBase ? !aof.foundAtStart || aof.rewriteNow() : rdb.save();
   if (!isSaved)
     throw new ServerError('ERR_KVASIR_LOAD', 'The loaded data cannot be saved. Free some disk space.');
 }

@@ -200,9 +200,10 @@ export class Journal {
 
   get #isWanted(): boolean {
     const { aofHasBase, config, isDurable } = this.#deps;
-    if (!this.#isAllowed || config.directory.scratch !== null || isDurable()) return false;
+    if (config.directory.scratch !== null || isDurable()) return false;
+    if (!config.bool('appendonly')) return this.#isAllowed;
     // An AOF that is turned on at run time restores nothing until its first rewrite has ended.
-    return !config.bool('appendonly') || (this.isLive && !aofHasBase());
+    return config.bool('journal') && this.isLive && !aofHasBase();
   }
 
   #turnOn(cause: 'start' | 'turned-on'): void {

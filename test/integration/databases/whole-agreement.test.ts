@@ -170,6 +170,8 @@ test('a new node keeps a journal that deletes compaction rules between slots', a
 test.each([
   ['journal', [], []],
   ['journal, in durable mode', [], wholeOptions()],
+  ['journal, which it turns off', [], ['--journal', 'no']],
+  ['journal, without save points', [], ['--save', '']],
   ['AOF', ['--appendonly', 'yes'], wholeOptions()],
 ])('a new node keeps the samples that a rule between slots has put in its %s', async (_, given, added) => {
   const [node] = await groupNodes(1);

@@ -610,6 +610,18 @@ describe('the AOF', () => {
     expect(await server.client.send('GET', 'k')).toBe('3');
   });
 
+  test('leaves the journal on until it has a base, also if the save points are turned off meanwhile', async () => {
+    const server = await start();
+    server.disk.hold('sync', { path: 'temp-rewriteaof-*' });
+    await server.client.pipeline([
+      ['CONFIG', 'SET', 'appendonly', 'yes'],
+      ['CONFIG', 'SET', 'save', ''],
+      ['SET', 'k', 'v'],
+    ]);
+    await crash(server);
+    expect(await server.client.send('GET', 'k')).toBe('v');
+  });
+
   test.each([
     ['appendonly', 'yes', 'hold'],
     ['appendonly', 'yes', 'fail'],
