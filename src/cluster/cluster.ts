@@ -94,6 +94,8 @@ export class Cluster implements ShardNode {
   /** Changes of the replication role that the bus has made during the load at start-up. */
   readonly #deferred: (() => void)[] = [];
   #mapChanged = false;
+  /** #sendPublished() is scheduled. */
+  #isPublishing = false;
   /** See #afterLinkEvent(). */
   #isRedirecting = false;
   /** Whether the core was last told to refuse reads in spite of cluster-allow-reads-when-down. */
@@ -566,8 +568,23 @@ export class Cluster implements ShardNode {
 
   publishToBus(channel: string, message: string, sharded: boolean): void {
     this.topology.publish(Buffer.from(channel, 'latin1'), Buffer.from(message, 'latin1'), sharded);
-    this.#settleSoon();
+    if (this.#isPublishing) return;
+    this.#isPublishing = true;
+    // It runs at the end of this turn of the core, whereas settleSoon() takes a further iteration of the event loop.
+    void Promise.resolve().then(this.#sendPublished);
   }
+
+  /** A published message changes no state, so it needs no settle() of its own. */
+  readonly #sendPublished = (): void => {
+    this.#isPublishing = false;
+    this.replies.invalidate(this.topology.slotsVersion);
+    if (this.host.isSettling || this.host.isClosed) return;
+    this.#deps.boundary.run('the cluster bus', 'continue', () => {
+      this.topology.proceedPublishing();
+      if (this.#isRedirecting || this.topology.urgentIn === 0) this.host.settleSoon();
+      else this.#sockets.flush();
+    });
+  };
 
   // ------------------------------------------------------------------ queries
 

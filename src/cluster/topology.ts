@@ -79,6 +79,8 @@ export interface Topology {
   /** Ends a batch of events and runs the pending work. Messages may leave only afterwards. */
   settle(): void;
   publish(channel: Uint8Array, message: Uint8Array, sharded: boolean): void;
+  /** Queues more of the published messages, if they leave in batches. settle() does so too. */
+  proceedPublishing(): void;
   killLinks(node: ClusterNode, direction: 'from' | 'to' | 'all'): void;
   /** The bytes are valid until the next call. */
   nodesConfBytes(durability: string | null): Buffer;

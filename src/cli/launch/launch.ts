@@ -8,7 +8,7 @@ import { compileCached } from '../../base/code-cache.js';
 import { growYoungGenerationAtOnce, limitHeapGrowth } from './heap-growth.js';
 import { exitOnEarlySignals } from './init-signals.js';
 import { disableMemoryReducer } from './memory-reducer.js';
-import { execWithSemiSpace, freeSemiSpaceOfWorkers, scavengeEarly } from './semi-space.js';
+import { execWithSemiSpace, freeSemiSpaceOfWorkers, scavengeOnOneThread } from './semi-space.js';
 
 /** An export of a bundle. It calls `started` once, when the code that such a run typically needs has run. */
 export type Main = (started: () => void) => Promise<void>;
@@ -45,7 +45,7 @@ function launchServerBundle(entry: string, use: string, onServing?: () => void):
   loadBeforeFlags(...COMMON_MODULES);
   disableMemoryReducer();
   limitHeapGrowth();
-  scavengeEarly();
+  scavengeOnOneThread();
   freeSemiSpaceOfWorkers();
   launch('kvasir-server', entry, use, onServing);
 }

@@ -31,10 +31,7 @@ export function freeSemiSpaceOfWorkers(): void {
   if (process.versions.bun === undefined) setFlagsFromString('--max-semi-space-size=0');
 }
 
-/**
- * V8 schedules a collection of the young generation once it is 80% full. That task runs between commands, when the tables of scripts
- * are garbage. An earlier one leaves more room for the next script, during which a collection would have to copy its tables.
- */
-export function scavengeEarly(): void {
-  if (process.versions.bun === undefined) setFlagsFromString('--minor-gc-task-trigger=50');
+/** Little of the young generation survives, so waking V8's threads for a scavenge takes longer than its work. */
+export function scavengeOnOneThread(): void {
+  if (process.versions.bun === undefined) setFlagsFromString('--no-parallel-scavenge');
 }

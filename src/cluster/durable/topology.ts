@@ -213,6 +213,10 @@ export class ControllerTopology implements Topology {
     this.links.publisher.publish(channel, message, sharded);
   }
 
+  proceedPublishing(): void {
+    this.links.publisher.proceed();
+  }
+
   killLinks(node: ClusterNode, direction: 'from' | 'to' | 'all'): void {
     this.links.kill(node, direction);
   }

@@ -121,6 +121,8 @@ export class GossipTopology implements Topology {
     this.bus.publish(channel, message, sharded);
   }
 
+  proceedPublishing(): void {}
+
   killLinks(node: ClusterNode, direction: 'from' | 'to' | 'all'): void {
     this.bus.killLinks(node, direction);
   }
