@@ -9,7 +9,7 @@
 // meaningful.
 //
 // A slot word is the element in the low 48 bits (user-space addresses on Linux need no more unless asked for)
-// and, above them, 16 further bits of the key's hash, or 15 and a mark: see Dict for which ones and why.
+// and, above them, 16 further bits of the key's hash: see Dict for which ones and why.
 #pragma once
 
 #include <cstddef>

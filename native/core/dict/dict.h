@@ -17,8 +17,8 @@
 // extra_base changes only at 2^8 and 2^24 buckets. So only growth across those sizes rehashes the keys (a
 // cache miss per element), and shrinking never does.
 //
-// Marks. With Traits::kHasMarks, the top bit of a slot word is the element's mark, and only 15 hash bits are
-// stored. Each array has a MarkIndex, so marked elements can be scanned and sampled among any number of
+// Marks. With Traits::kHasMarks, elements are even, and the lowest bit of a slot word is the element's
+// mark. Each array has a MarkIndex, so marked elements can be scanned and sampled among any number of
 // others. The keyspace marks the keys that have a deadline.
 //
 // Bounds. Growth starts at seven elements per bucket, shrinking below 13 % of that (the thresholds of Valkey
@@ -82,7 +82,7 @@ class Dict {
     [[nodiscard]] Elem get() const { return elem_of(word()); }
     [[nodiscard]] bool is_marked() const { return (word() & kMark) != 0; }
     // Puts another element with the same key in its place. The mark stays.
-    void set(Elem e) { word() = (word() & ~dict::kAddressMask) | bits_of(e); }
+    void set(Elem e) { word() = (word() & ~kElemMask) | bits_of(e); }
 
    private:
     friend class Dict;
@@ -188,9 +188,9 @@ class Dict {
     const Chain chain = chain_of(h);
     if (b == nullptr) b = chain.top;
     for (unsigned m = b->match(tag_of(h)); m != 0; m &= m - 1) {
-      const uint64_t bits = difference(b->slots[lowest(m)], chain.extra);
+      const uint64_t bits = b->slots[lowest(m)] ^ chain.extra;
       if (bits >> dict::kAddressBits != 0) continue;
-      prefetch(std::bit_cast<Elem>(bits));
+      prefetch(std::bit_cast<Elem>(bits));  // a mark does not change the cache line
       return nullptr;
     }
     if (!b->chained()) return nullptr;
@@ -205,7 +205,7 @@ class Dict {
     const auto [b, extra, t] = chain_of(h);
     for (unsigned m = b->match(tag_of(h)); m != 0; m &= m - 1) {
       const uint64_t word = b->slots[lowest(m)];
-      if (difference(word, extra) >> dict::kAddressBits == 0) return elem_of(word);
+      if ((word & ~dict::kAddressMask) == extra) return elem_of(word);
     }
     return Elem{};
   }
@@ -217,7 +217,7 @@ class Dict {
     DCHECK(!locate(Traits::key(e), h));
     before_insert();
     const unsigned t = table_of(h);
-    place(t, bucket_of(t, h), tag_of(h), unmarked_word(e, h, t));
+    place(t, bucket_of(t, h), tag_of(h), bits_of(e) | extra_of(h, extra_base(exp_[t])));
     used_[t]++;
     if constexpr (kHasWeights) weight_ += Traits::weight(e);
   }
@@ -251,7 +251,7 @@ class Dict {
   void insert_at(const InsertPoint& at, Elem e, [[maybe_unused]] bool is_marked = false) {
     DCHECK(at.bucket_ != nullptr && at.table_ == table_of(at.hash_));
     const unsigned t = at.table_;
-    uint64_t word = unmarked_word(e, at.hash_, t);
+    uint64_t word = bits_of(e) | extra_of(at.hash_, extra_base(exp_[t]));
     if constexpr (kHasMarks) {
       if (is_marked) {
         word |= kMark;
@@ -533,13 +533,13 @@ class Dict {
     for (size_t i = 0; i < dict::MarkIndex::kChainsPerLeaf; i++)
       kvasir::prefetch(&table_[t][in_scan_order(t, at + i)]);
     size_t n = 0;
-    for (; n < count; at++) {
+    while (n < count) {
       // The two arrays form a ring.
       while ((at = marks_[t].next_chain(buckets(t), at)) == dict::MarkIndex::kNoChain) {
         t ^= 1;
         at = 0;
       }
-      for_chain<true>(&table_[t][in_scan_order(t, at)], [&](uint64_t word) {
+      for_chain<true>(&table_[t][in_scan_order(t, at++)], [&](uint64_t word) {
         if (skipped > 0) {
           skipped--;
         } else if (n < count) {
@@ -644,12 +644,12 @@ class Dict {
   static constexpr bool kHasWeights = requires(Elem e) { Traits::weight(e); };
   struct NoWeight {};
   static constexpr bool kHasMarks = requires { Traits::kHasMarks; };
-  static constexpr uint64_t kMark = kHasMarks ? uint64_t{1} << 63 : 0;
+  static constexpr uint64_t kMark = kHasMarks ? 1 : 0, kElemMask = dict::kAddressMask & ~kMark;
   struct NoMarks {};
 
   static constexpr size_t kChainsPerOp = 2;
   static constexpr size_t kEmptiesPerOp = 320;
-  static constexpr unsigned kExtraBits = 64 - dict::kAddressBits - (kHasMarks ? 1 : 0);
+  static constexpr unsigned kExtraBits = 64 - dict::kAddressBits;
   static constexpr unsigned kMaxExp = 40;
   static constexpr unsigned kMaxShrink = 12;
   static constexpr size_t kDiscardBuckets = dict::kDiscardBytes / sizeof(Bucket);
@@ -698,30 +698,24 @@ class Dict {
   static uint64_t bits_of(Elem e) {
     const auto bits = std::bit_cast<uint64_t>(e);
     CHECK(bits != 0 && bits <= dict::kAddressMask);
+    DCHECK((bits & kMark) == 0);
     return bits;
   }
-  static Elem elem_of(uint64_t word) { return std::bit_cast<Elem>(word & dict::kAddressMask); }
+  static Elem elem_of(uint64_t word) { return std::bit_cast<Elem>(word & kElemMask); }
   static uint8_t tag_of(uint64_t h) { return static_cast<uint8_t>(h >> 56); }
   static unsigned lowest(unsigned m) { return static_cast<unsigned>(__builtin_ctz(m)); }
 
   static constexpr unsigned extra_base(unsigned exp) { return dict::kSizes.extra_base[exp]; }
   // The hash bits [base, base + 16) in the place where a slot word has them.
   static uint64_t extra_of(uint64_t h, unsigned base) { return h >> base << dict::kAddressBits; }
-  [[nodiscard]] uint64_t unmarked_word(Elem e, uint64_t h, unsigned t) const {
-    return bits_of(e) | (extra_of(h, extra_base(exp_[t])) & ~kMark);
-  }
-  // The element's address, if the slot word has the hash bits `extra`. Otherwise a bit above the address is
-  // set.
-  [[gnu::always_inline]] static uint64_t difference(uint64_t word, uint64_t extra) {
-    return (word ^ extra) & ~kMark;
-  }
-  // The low base + kExtraBits bits of the hash of an element in bucket `index`.
+  // The low base + 16 bits of the hash of an element in bucket `index`.
   static uint64_t known_hash(uint64_t word, size_t index, unsigned base) {
     return (index & ((uint64_t{1} << base) - 1)) | (word >> dict::kAddressBits << base);
   }
   [[gnu::always_inline]] static bool holds(uint64_t word, uint64_t extra, const Slice& key) {
-    const uint64_t bits = difference(word, extra);
-    return bits >> dict::kAddressBits == 0 && same_bytes(Traits::key(std::bit_cast<Elem>(bits)), key);
+    const uint64_t bits = word ^ extra;
+    return bits >> dict::kAddressBits == 0 &&
+           same_bytes(Traits::key(std::bit_cast<Elem>(bits & ~kMark)), key);
   }
   static void prefetch(Elem e) {
     if constexpr (requires { Traits::prefetch(e); }) {
@@ -948,8 +942,7 @@ class Dict {
         const unsigned pos = lowest(m);
         const uint64_t word = b->slots[pos];
         const uint64_t h = known ? known_hash(word, index, from) : Traits::hash(Traits::key(elem_of(word)));
-        const uint64_t kept = word & (dict::kAddressMask | kMark);
-        place(1, bucket_of(1, h), b->tags[pos], kept | (extra_of(h, to) & ~kMark));
+        place(1, bucket_of(1, h), b->tags[pos], (word & dict::kAddressMask) | extra_of(h, to));
         moved++;
         if constexpr (kHasMarks) {
           if ((word & kMark) == 0) continue;
