@@ -75,7 +75,7 @@ describe.skipIf(!hasBrowser)('console', () => {
     await go('Cluster');
     await click('Move slots');
     await page.getByLabel('Slots', { exact: true }).fill('15495');
-    await page.getByLabel('Target').selectOption({ label: `127.0.0.1:${cluster.servers[0].port}` });
+    await page.getByLabel('Target').selectOption(await cluster.servers[0].call('CLUSTER', 'MYID'));
     await click('Preview');
     await see(/Database 0 would have about 133 % of its limit .* get OOM/);
     expect(await page.getByRole('button', { name: 'Move 1 slot' }).isDisabled()).toBe(true);
