@@ -297,8 +297,12 @@ bool PackedHash::share_wider_names(size_t max_bytes) {
     return false;
   }
   std::array<Slice, SharedNames::kMaxCount> parts;
-  for (uint32_t i = 0, at = 0; i < fields; at += parts[i++].size)
-    parts[i] = {own.data() + at, skip(reinterpret_cast<const uint8_t*>(own.data()), at) - at};
+  // skip() cannot read `own`, which has no header before it.
+  Pos field = begin();
+  for (size_t i = 0, at = 0; i < fields; at += parts[i++].size, field = next(field)) {
+    const uint32_t name = after_deadline(field.record);
+    parts[i] = {own.data() + at, skip(p_, name) - name};
+  }
   SharedNames* const wider =
       SharedNames::offer_wider(std::span(parts).first(fields), own.size() - header_cost);
   if (wider == nullptr) return false;
