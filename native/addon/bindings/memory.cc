@@ -20,7 +20,7 @@ struct TableMemory {
   void add(const Database& db) {
     const dict::Usage& usage = db.table_usage();
     if (usage.dicts == 0) return;
-    const size_t key_arrays = array_bytes(usage) + db.directory_bytes();
+    const size_t key_arrays = array_bytes(usage) + (db.is_clustered() ? db.directory_bytes() : 0);
     keys += db.size();
     key_overhead += key_arrays + child_bytes(usage) + db.size() * sizeof(Entry);
     expiry_overhead += usage.mark_bytes;
