@@ -17,7 +17,7 @@ bool can_load(const Call& call, size_t bytes) {
   // Unlike loaded values, the copies of compressed ones end with the command.
   if (call.core.tier == nullptr) return true;
   return used_memory() + bytes <=
-         process_ceiling(call.core.settings) + call.core.executor->memory_not_counted();
+         request_memory_limit(call.core.settings) + call.core.executor->memory_not_counted();
 }
 
 void reply_copy(const Call& call, const StrBuf* loaded, Slice bytes) {
@@ -39,7 +39,7 @@ void reply_copy(const Call& call, const StrBuf* loaded, Slice bytes) {
   each_cold_value(call.ks(), call.client.db, call.command, call.argv,
                   [&](ColdRef ref) { bytes += ref.size(); });
   if (can_load(call, bytes)) return true;
-  call.reply().error(kTooMuchToLoad);
+  call.reply().error(refuse_oom(call, MemoryLimit::kTierLoad));
   return false;
 }
 

@@ -29,8 +29,6 @@ void prefetch_cold_values(Core& core, int db, const Command& command, std::span<
 
 // Whether the process can bear it if the running command loads so many bytes.
 bool can_load(const Call& call, size_t bytes);
-inline constexpr const char* kTooMuchToLoad =
-    "OOM command not allowed when the values that it loads from the tier do not fit in memory.";
 
 // Replies with bytes of a value that was cold or compressed, and charges the client for the copy. `loaded` is
 // the buffer that a cold value's key now holds, or nullptr. It is referenced only under an explicit

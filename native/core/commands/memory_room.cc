@@ -50,13 +50,13 @@ size_t compressible_bytes(const Call& call) {
 }
 
 size_t memory_ceiling(const Call& call) {
-  const size_t bearable = process_ceiling(call.core.settings, call.execution.memory_at_start);
-  if (call.execution.changed) return bearable;
+  const size_t after_write = request_memory_limit(call.core.settings, call.execution.memory_at_start);
+  if (call.execution.changed) return after_write;
   const size_t limit =
       static_cast<size_t>(call.core.settings.maxmemory) +
       std::max({evictable_bytes(call), compressible_bytes(call), MemoryAccount::current().tier_room});
   // A request that may run over maxmemory, such as a script with allow-oom, has the same margin as any other.
-  return std::min(bearable, std::max(limit, call.execution.memory_at_start) + kCeilingMargin);
+  return std::min(after_write, std::max(limit, call.execution.memory_at_start) + kCeilingMargin);
 }
 
 size_t server_room(const Call& call) {
@@ -74,23 +74,10 @@ size_t effect_bytes(const Execution& execution) {
   return execution.group == nullptr ? 0 : execution.group->bytes();
 }
 
-// `effects` have yet to be copied into the replication log.
-const char* growth_error(const Core& core, Execution& execution, const Command& command, size_t effects,
-                         size_t reserve) {
-  if ((command.flags & kCmdDenyoom) == 0 || execution.origin != Origin::kClient) return nullptr;
-  size_t growth = effects;
-  if (has_memory_ceiling(core, execution) && used_memory() > static_cast<size_t>(core.settings.maxmemory)) {
-    const size_t used = measure_memory(core, execution);
-    if (used > process_ceiling(core.settings, execution.memory_at_start)) return kNoMemoryRoom;
-    growth += bytes_above(used, execution.memory_at_start);
-  }
-  return growth > kMinWorkingMemory && spare_memory(core) <= effects + reserve ? kNoSpareMemory : nullptr;
-}
-
 }  // namespace
 
 // Allows half of the system's spare memory. The rest is for the replication log and for fragmentation.
-size_t process_ceiling(const Settings& settings, size_t used) {
+size_t request_memory_limit(const Settings& settings, size_t used) {
   const size_t base = std::max(static_cast<size_t>(settings.maxmemory), used);
   const size_t spare = bytes_above(static_cast<size_t>(settings.system_memory), base + kRuntimeBytes);
   return base + std::max(spare / 2, base / 4) + kCeilingMargin;
@@ -103,22 +90,28 @@ size_t spare_memory(const Core& core) {
                                  used_memory() + core.keyspace.snapshot_memory().copies() + effects);
 }
 
-size_t memory_room(const Call& call, size_t request_bytes) {
-  const bool is_guarded =
-      is_limited_by_container_alone(call.core) && call.execution.origin == Origin::kClient;
-  if (!is_guarded && !has_memory_ceiling(call.core, call.execution)) return SIZE_MAX;
-  const size_t room =
-      is_guarded ? std::max(spare_memory(call.core) / 2, kMinWorkingMemory) : server_room(call);
+MemoryRoom memory_room(const Call& call, size_t request_bytes) {
+  MemoryRoom room{SIZE_MAX, server_memory_limit(call.core)};
+  if (is_limited_by_container_alone(call.core) && call.execution.origin == Origin::kClient) {
+    room.bytes = std::max(spare_memory(call.core) / 2, kMinWorkingMemory);
+  } else if (has_memory_ceiling(call.core, call.execution)) {
+    room.bytes = server_room(call);
+  } else {
+    return room;
+  }
+  if (const size_t bytes = database_room(call); bytes < room.bytes) room = {bytes, MemoryLimit::kDatabase};
   // Like any other admitted write, it may always store about what it was sent. The rest of a transaction runs
   // even if its first write is refused, so there it may store any ordinary document.
   const size_t factor = call.execution.depth == 0 ? 3 : 10;
-  return std::max(std::min(room, database_room(call)), factor * request_bytes + 1024);
+  room.bytes = std::max(room.bytes, factor * request_bytes + 1024);
+  return room;
 }
 
-const char* memory_room_error(const Call& call) {
-  call.core.database_stats.of(call.client.db).refusals++;
-  const size_t room = database_room(call);
-  return room != SIZE_MAX && room < server_room(call) ? kNoDatabaseRoom : kNoMemoryRoom;
+bool check_growth(const Call& call, size_t bytes, size_t request_bytes) {
+  const MemoryRoom room = memory_room(call, request_bytes);
+  if (bytes <= room.bytes) return true;
+  call.reply().error(refuse_oom(call, room.limit));
+  return false;
 }
 
 bool obeys_database_limits(const Core& core, const Client& c, const Command& command) {
@@ -144,17 +137,26 @@ size_t database_value_limit(const Call& call) {
 bool check_database_limit(const Call& call, size_t value_bytes) {
   if (call.db().limit() == 0 || value_bytes <= database_value_limit(call)) [[likely]]
     return true;
-  call.core.database_stats.of(call.client.db).refusals++;
-  call.reply().error(kNoDatabaseRoom);
+  call.reply().error(refuse_oom(call, MemoryLimit::kDatabase));
   return false;
 }
 
-const char* transaction_memory_error(const Core& core, Execution& execution, const Command& command) {
-  return growth_error(core, execution, command, 0, 0);
-}
-
-const char* script_memory_error(const Core& core, Execution& execution, const Command& command) {
-  return growth_error(core, execution, command, effect_bytes(execution), kScriptReserve);
+MemoryVerdict check_ceilings(const Core& core, Execution& execution, Nesting nesting, const Command& command,
+                             int db) {
+  if ((command.flags & kCmdDenyoom) == 0 || execution.origin != Origin::kClient) return {};
+  // These have yet to be copied into the replication log.
+  const size_t effects = nesting == Nesting::kScript ? effect_bytes(execution) : 0;
+  size_t growth = effects;
+  if (has_memory_ceiling(core, execution) && used_memory() > static_cast<size_t>(core.settings.maxmemory)) {
+    const size_t used = measure_memory(core, execution);
+    if (used > request_memory_limit(core.settings, execution.memory_at_start))
+      return exceeds(MemoryLimit::kMaxmemory, db);
+    growth += bytes_above(used, execution.memory_at_start);
+  }
+  const size_t reserve = nesting == Nesting::kScript ? kScriptReserve : 0;
+  if (growth > kMinWorkingMemory && spare_memory(core) <= effects + reserve)
+    return exceeds(MemoryLimit::kProcessCeiling, db);
+  return {};
 }
 
 }  // namespace kvasir

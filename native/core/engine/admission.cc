@@ -165,15 +165,18 @@ Admission::Admission(Core* core, const Parts& parts) : core_(*core), parts_(part
   return false;
 }
 
-[[gnu::flatten, gnu::noinline]] bool Admission::needs_memory_check(const Client& c, const Pending& p) {
+[[gnu::flatten, gnu::noinline]] bool Admission::is_near_a_limit(const Client& c, const Pending& p) const {
   const Settings& settings = core_.settings;
   if (settings.maxmemory != 0 ? !parts_.eviction.is_idle() : container_.is_full()) return true;
   if (settings.maxmemory_clients != 0 &&
       core_.client_memory.limited_bytes() >
           client_memory_limit(settings.maxmemory_clients, settings.maxmemory))
     return true;
-  return core_.keyspace.limits_any_database() && (p.command->flags & kCmdWrite) != 0 &&
-         !parts_.limits.begin_if_within_limit(c, p);
+  return is_limited_write(p.command->flags) && parts_.limits.is_near_limit(c, p);
+}
+
+[[gnu::flatten, gnu::noinline]] void Admission::begin_measuring(const Client& c, const Pending& p) {
+  parts_.limits.begin_command(c, c.db, p);
 }
 
 bool Admission::serves_reads() const {
@@ -256,14 +259,15 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   const bool has_maxmemory = core_.settings.maxmemory != 0;
   const bool out_of_memory = has_maxmemory ? core_.busy == nullptr && !make_room(c, cmd, flags)
                                            : (from_client || c.flags.slot_import) && container_.is_full();
+  const bool is_limited = is_limited_write(flags) && core_.busy == nullptr;
+  MemoryVerdict memory;
   if (out_of_memory && (flags & kCmdDenyoom) != 0 && origin != Origin::kPrimary) {
-    core_.database_stats.of(c.db).refusals++;
-    reject(c, p, has_maxmemory ? kNoMemoryRoom : kContainerFull);
-    return Verdict::kRefused;
+    memory = exceeds(server_memory_limit(core_), c.db);
+  } else if (is_limited && !core_.is_loading()) {
+    memory = parts_.limits.check_request(c, p, flags);
   }
-  const bool is_limited = writes && core_.keyspace.limits_any_database() && core_.busy == nullptr;
-  if (is_limited && !core_.is_loading() && parts_.limits.refuses_request(c, p, flags)) {
-    reject(c, p, kNoDatabaseRoom);
+  if (!memory) [[unlikely]] {
+    reject(c, p, refuse_oom(core_, cmd, memory.error()));
     return Verdict::kRefused;
   }
   if (disk_failed() && refuse_on_disk_error(c, p, flags)) [[unlikely]]
@@ -285,7 +289,7 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   }
   if (const Delay delay = find_delay(c, p, flags, origin); delay != Delay::kNone) [[unlikely]]
     return postpone(c, delay);
-  if (is_limited && !is_queued(c, cmd)) parts_.limits.begin_command(c, c.db, p);
+  if (is_limited && !is_queued(c, cmd)) begin_measuring(c, p);
   return out_of_memory ? Verdict::kAdmittedOutOfMemory : Verdict::kAdmitted;
 }
 

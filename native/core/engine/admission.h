@@ -58,9 +58,8 @@ class Admission {
   [[nodiscard]] bool is_open_to(const Client& c) const;
   // check() for such a command while both hold. What is left depends on the request itself or on the data.
   [[gnu::always_inline]] Verdict check_request(Client& c, const Pending& p) {
-    if (!p.command->accepts(p.request.argc) || c.user->restricted ||
-        ((core_.settings.maxmemory | core_.settings.maxmemory_clients | in_container_) != 0 &&
-         needs_memory_check(c, p)) ||
+    const bool has_limit = (core_.settings.maxmemory | core_.settings.maxmemory_clients | in_container_) != 0;
+    if (!p.command->accepts(p.request.argc) || c.user->restricted || (has_limit && is_near_a_limit(c, p)) ||
         (core_.is_replica() && (p.command->flags & kCmdReadonly) == 0) ||
         core_.keyspace.hold().holder != nullptr || (core_.keyspace.clustered() && !has_one_served_key(p)))
         [[unlikely]] {
@@ -69,6 +68,8 @@ class Admission {
     // Other threads allocate too, so the limit may have been passed since.
     DCHECK((core_.settings.maxmemory | in_container_) != 0 ||
            check(c, p, Origin::kClient) == Verdict::kAdmitted);
+    if (has_limit && is_limited_write(p.command->flags)) [[unlikely]]
+      begin_measuring(c, p);
     c.last_command = p.command;
     return Verdict::kAdmitted;
   }
@@ -83,9 +84,13 @@ class Admission {
   void export_begun() { gates_writes_ = true; }
 
  private:
-  // Whether a limit of the server or of a database may act on the request. If not, a write to a limited
-  // database is now being measured.
-  [[nodiscard]] bool needs_memory_check(const Client& c, const Pending& p);
+  // Whether a limit of the server, of the clients' buffers or of a database may act on the request.
+  [[nodiscard]] bool is_near_a_limit(const Client& c, const Pending& p) const;
+  [[nodiscard]] bool is_limited_write(uint64_t flags) const {
+    return core_.keyspace.limits_any_database() && (flags & kCmdWrite) != 0;
+  }
+  // Measures what an admitted write adds to a database that has a limit.
+  void begin_measuring(const Client& c, const Pending& p);
   // Whether the role lets the server answer reads.
   [[nodiscard]] bool serves_reads() const;
   [[nodiscard, gnu::always_inline]] bool has_one_served_key(const Pending& p) const {
@@ -119,7 +124,7 @@ class Admission {
 
   Core& core_;
   const Parts parts_;
-  ContainerGuard container_{&core_};
+  mutable ContainerGuard container_{&core_};  // caches its measurement
   int64_t in_container_ =
       0;  // 1 if a cgroup limits the memory; an integer, to be tested with the other limits
   PauseScope pause_scope_ = PauseScope::kNone;  // the strictest seen since the last refresh_pauses()

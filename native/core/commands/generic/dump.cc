@@ -134,7 +134,8 @@ void restore_command(Call& call) {
   RdbInput in({payload.data, payload.size - kPayloadFooterBytes});
   in.version = version;
   in.now_ms = ks.now_ms;
-  in.memory_room = memory_room(call, payload.size);
+  const MemoryRoom room = memory_room(call, payload.size);
+  in.memory_room = room.bytes;
   if (in.left() == 0) return reply.error("ERR Bad data format");
   const auto type = static_cast<uint8_t>(payload[0]);
   if (is_foreign_version(version) && type >= kFirstForeignType) {
@@ -150,7 +151,7 @@ void restore_command(Call& call) {
     return reply.error("ERR " +
                        rdb_unsupported_message(&key, static_cast<uint64_t>(db.id()), in.unsupported));
   }
-  if (in.out_of_memory) return reply.error(memory_room_error(call));
+  if (in.out_of_memory) return reply.error(refuse_oom(call, room.limit));
   if (loaded != RdbLoaded::kOk) {
     call.core.log(LogLevel::kVerbose, "Internal error in RDB reading offset %zu -> %s",
                   payload.size - kPayloadFooterBytes - in.left(), in.refusal());

@@ -381,7 +381,7 @@ void Sort::store() {
   // Start with a quicklist, as Valkey does, so that the list is split into the same nodes as in Valkey.
   Collection list{Encoding::kQuicklist, Quicklist::make(limits)};
   // Each GET multiplies the result, so a short request can ask for a list that would never fit.
-  const size_t most = o_.get.empty() ? SIZE_MAX : memory_room(call_, 0);
+  const size_t most = o_.get.empty() ? SIZE_MAX : memory_room(call_).bytes;
   int64_t room =
       std::max(static_cast<int64_t>(std::min<size_t>(most, INT64_MAX)), call_.core.settings.maxmemory);
   const size_t limit = database_value_limit(call_);
@@ -393,8 +393,8 @@ void Sort::store() {
   });
   if (room < 0) {
     value_destroy(Entry::make_collection(k.key, Type::kList, list));
-    if (is_limit_tighter) return call_.reply().error(memory_room_error(call_));
-    return call_.reply().error("OOM command not allowed when its result is larger than 'maxmemory'.");
+    return call_.reply().error(
+        refuse_oom(call_, is_limit_tighter ? MemoryLimit::kDatabase : MemoryLimit::kSortResult));
   }
   list_settle(list, limits);
   if (propagate_result) propagate_list(call_, k.key, list);
@@ -419,14 +419,14 @@ void sort_generic(const Call& call, bool may_store) {
     options.sorted = options.alpha = true;
     options.by.reset();
   }
-  const char* const too_large = call.core.tier != nullptr ? kTooMuchToLoad : kNoSpareMemory;
+  const MemoryLimit limit = call.core.tier != nullptr ? MemoryLimit::kTierLoad : MemoryLimit::kProcessCeiling;
   Sort sort(call, options);
   sort.load(e);
-  if (options.sorted && !sort.weights_fit()) return call.reply().error(too_large);
+  if (options.sorted && !sort.weights_fit()) return call.reply().error(refuse_oom(call, limit));
   if (options.sorted && !sort.order()) {
     return call.reply().error("ERR One or more scores can't be converted into double");
   }
-  if (!sort.results_fit()) return call.reply().error(too_large);
+  if (!sort.results_fit()) return call.reply().error(refuse_oom(call, limit));
   options.store != 0 ? sort.store() : sort.reply();
 }
 

@@ -143,14 +143,14 @@ void exec_command(Call& call) {
       continue;
     }
     if (c.user != nullptr && c.user->restricted && reject_if_acl_denies(call, queued)) continue;
-    const char* const memory_error =
+    const MemoryVerdict memory =
         lacks_memory && queued.command->may_write()
-            ? kNoMemoryRoom
-            : transaction_memory_error(call.core, call.execution, *queued.command);
-    if (memory_error != nullptr) {
+            ? exceeds(MemoryLimit::kMaxmemory, c.db)
+            : check_ceilings(call.core, call.execution, Nesting::kTransaction, *queued.command, c.db);
+    if (!memory) {
       lacks_memory = true;
       queued.command->rejected++;
-      call.reply().error(memory_error);
+      call.reply().error(refuse_oom(call.core, *queued.command, memory.error()));
       continue;
     }
     const uint64_t failures = queued.command->failed;

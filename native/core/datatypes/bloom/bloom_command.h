@@ -32,12 +32,14 @@ inline uint64_t max_bytes(const Call& call) {
 
 // The size limit for a chain that takes `present` bytes, lowered to what maxmemory leaves.
 inline uint64_t affordable_bytes(const Call& call, uint64_t present, size_t request_bytes = 0) {
-  return std::min(max_bytes(call), present + std::min<uint64_t>(memory_room(call, request_bytes), kMaxBytes));
+  return std::min(max_bytes(call),
+                  present + std::min<uint64_t>(memory_room(call, request_bytes).bytes, kMaxBytes));
 }
 // Like check_status(), for an operation that was limited to affordable_bytes().
 inline bool check_status(const Call& call, Status status, uint64_t affordable) {
-  return status == Status::kTooLarge && affordable < max_bytes(call) ? fail(call, memory_room_error(call))
-                                                                     : check_status(call, status);
+  return status == Status::kTooLarge && affordable < max_bytes(call)
+             ? fail(call, refuse_oom(call, memory_room(call).limit))
+             : check_status(call, status);
 }
 
 // Declares that the running write is one that only a replica with the chain's own hash scheme can apply.

@@ -40,7 +40,7 @@ bool report_parse_error(const Call& call, const Parsed& parsed) {
     case Parsed::Status::kTooLarge:
       return fail(call, kTooLarge);
     case Parsed::Status::kOutOfMemory:
-      return fail(call, memory_room_error(call));
+      return fail(call, refuse_oom(call, memory_room(call).limit));
     case Parsed::Status::kTooDeep:
       error = too_deep(call);
       break;
@@ -94,7 +94,7 @@ bool value_arg(const Call& call, int arg, Parsed* out, std::optional<FloatWidth>
   const bool redis = follows_redis(call), replayed = is_replayed(call);
   if (redis && !replayed && !is_utf8(text)) return fail(call, "ERR Couldn't parse as UTF-8 string");
   const TextOptions options = {
-      {max_document_bytes(call) + kSizeTolerance, memory_room(call, text.size)}, redis, array_width};
+      {max_document_bytes(call) + kSizeTolerance, memory_room(call, text.size).bytes}, redis, array_width};
   *out = parse_text(text, max_depth(call), options);
   // valkey-json stops reading at a NUL byte, and propagates the whole argument. Older versions of Redis stop
   // after the first complete value.
@@ -138,7 +138,7 @@ bool check_growth(const Call& call, Value root, int64_t growth) {
 }
 
 void add_to_budget(const Call& call, Value root, Budget* budget) {
-  budget->add_document(root, root.is_big() ? memory_room(call, 0) : SIZE_MAX);
+  budget->add_document(root, root.is_big() ? memory_room(call).bytes : SIZE_MAX);
 }
 
 Budget budget_for(const Call& call, Value root) {
@@ -293,13 +293,13 @@ std::optional<size_t> Query::previous_occurrence(size_t i) const {
 
 bool Query::check_memory(const AdditionAt& addition, size_t* planned) const {
   if (matches().size() < 2) return true;
-  size_t room = memory_room(call_, argument_bytes(call_));
+  auto [room, limit] = memory_room(call_, argument_bytes(call_));
   if (room == SIZE_MAX) return true;
   if (planned != nullptr) room -= std::min(room, *planned);
   // The sum over several paths must not be a rough one.
   const size_t bytes = predict_memory(root_, selection(), addition, room, planned != nullptr);
   if (planned != nullptr) *planned += bytes;
-  return bytes <= room || fail(call_, memory_room_error(call_));
+  return bytes <= room || fail(call_, refuse_oom(call_, limit));
 }
 
 }  // namespace kvasir::json

@@ -136,8 +136,7 @@ class RedisMultiSet {
 
   bool copy_original(Value root, Document& document) {
     if (document.original) return true;
-    if (planned_memory_ + memory_size(root) > memory_room(call_, 0))
-      return fail(call_, memory_room_error(call_));
+    if (!check_growth(call_, planned_memory_ + memory_size(root))) return false;
     document.original.emplace(root);
     return true;
   }

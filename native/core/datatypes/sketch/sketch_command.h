@@ -52,7 +52,8 @@ inline uint64_t usage_limit(const Call& call) {
 inline const char* size_refusal(const Call& call, uint64_t present, uint64_t bytes, uint64_t type_limit) {
   if (bytes > type_limit) return kTooLarge;
   if (bytes > usage_limit(call)) return kAboveUsageLimit;
-  return bytes - present > memory_room(call, 0) ? memory_room_error(call) : nullptr;
+  const MemoryRoom room = memory_room(call);
+  return bytes - present > room.bytes ? refuse_oom(call, room.limit) : nullptr;
 }
 
 inline bool check_size(const Call& call, uint64_t bytes, uint64_t type_limit = kMaxWholeBytes) {

@@ -9,9 +9,6 @@ namespace kvasir {
 
 class Core;
 
-inline constexpr const char* kContainerFull =
-    "OOM command not allowed when the memory limit of the container or cgroup is nearly reached.";
-
 class ContainerGuard {
  public:
   explicit ContainerGuard(Core* core) : core_(*core) {}

@@ -88,42 +88,40 @@ Database& DatabaseLimits::target_of(int db, const Command& command, std::span<co
   return ks.db(db);
 }
 
-bool DatabaseLimits::refuses_command(const Client& c, int db, const Command& command,
-                                     std::span<const Slice> argv, uint64_t flags) {
+MemoryVerdict DatabaseLimits::check_command(const Client& c, int db, const Command& command,
+                                            std::span<const Slice> argv, uint64_t flags) const {
   const Database& target = target_of(db, command, argv);
   const size_t limit = target.limit();
-  if (limit == 0) return false;
+  if (limit == 0) return {};
   const size_t excess = target.bytes_over_limit();
-  const size_t owed = std::min(debt_of(target).of_writes, excess);
+  const size_t owed = std::min(debts_[static_cast<size_t>(target.id())].of_writes, excess);
   const bool is_full = excess > 0 && (!can_evict_from(core_, target) || owed > limit / kLimitPerMaxDebt ||
                                       creates_index(command));
   // A value above the limit would evict all other keys, and then itself.
-  if (!is_full && largest_value(core_.keyspace, db, command, argv) <= limit) return false;
-  if (!may_grow_database(command, flags) || !obeys_database_limits(core_, c, command)) return false;
-  if (renews_lock(core_.keyspace, target, command, argv)) return false;
-  core_.database_stats.of(target.id()).refusals++;
-  return true;
+  if (!is_full && largest_value(core_.keyspace, db, command, argv) <= limit) return {};
+  if (!may_grow_database(command, flags) || !obeys_database_limits(core_, c, command)) return {};
+  if (renews_lock(core_.keyspace, target, command, argv)) return {};
+  return exceeds(MemoryLimit::kDatabase, target.id());
 }
 
 // Once a script has changed something, it must run to its end. So it can grow a full database.
-bool DatabaseLimits::refuses_first_change(const Client& c, int db, const Command& command,
-                                          std::span<const Slice> argv, bool allows_oom) {
+MemoryVerdict DatabaseLimits::check_first_change(const Client& c, int db, const Command& command,
+                                                 std::span<const Slice> argv, bool allows_oom) const {
   const Database& target = target_of(db, command, argv);
   const auto maxmemory = static_cast<size_t>(core_.settings.maxmemory);
   const bool displaces_others = maxmemory != 0 && target.bytes_over_limit() > target.limit() &&
                                 used_memory() > maxmemory / 100 * kCrowdedPercent &&
                                 !can_evict_from(core_, target);
-  if (!displaces_others || (command.flags & kCmdWrite) == 0 || !obeys_database_limits(core_, c, command))
-    return !allows_oom && refuses_command(c, db, command, argv, command.flags);
-  core_.database_stats.of(target.id()).refusals++;
-  return true;
+  if (displaces_others && (command.flags & kCmdWrite) != 0 && obeys_database_limits(core_, c, command))
+    return exceeds(MemoryLimit::kDatabase, target.id());
+  return allows_oom ? MemoryVerdict{} : check_command(c, db, command, argv, command.flags);
 }
 
-bool DatabaseLimits::refuses_request(const Client& c, const Pending& p, uint64_t flags) {
+MemoryVerdict DatabaseLimits::check_request(const Client& c, const Pending& p, uint64_t flags) const {
   const Command& command = *p.command;
-  if (c.transaction == nullptr) return refuses_command(c, c.db, command, p.args(), flags);
+  if (c.transaction == nullptr) return check_command(c, c.db, command, p.args(), flags);
   if (!command.has(Trait::kRunsTransaction))
-    return refuses_command(c, c.transaction->db, command, p.args(), flags);
+    return check_command(c, c.transaction->db, command, p.args(), flags);
   int db = c.db;
   for (const Transaction::Queued& queued : c.transaction->queue) {
     const Command& one = *queued.command;
@@ -131,9 +129,15 @@ bool DatabaseLimits::refuses_request(const Client& c, const Pending& p, uint64_t
     if (one.db_args == DbArgs::kSelect) db = database_named(core_.keyspace, argv[1], db);
     const uint64_t its_flags =
         one.program == Program::kNone ? one.flags : parts_.scripts.command_flags(one, argv);
-    if (refuses_command(c, db, one, argv, its_flags)) return true;
+    if (const MemoryVerdict verdict = check_command(c, db, one, argv, its_flags); !verdict) return verdict;
   }
-  return false;
+  return {};
+}
+
+bool DatabaseLimits::is_near_limit(const Client& c, const Pending& p) const {
+  if (p.command->db_args != DbArgs::kNone) return true;
+  const Database& db = core_.keyspace.db(c.db);
+  return db.limit() != 0 && (db.bytes_over_limit() > 0 || p.request.wire_bytes > db.limit());
 }
 
 void DatabaseLimits::begin_command(const Client& c, int db, const Pending& p) {
@@ -145,15 +149,6 @@ void DatabaseLimits::begin_command(const Client& c, int db, const Pending& p) {
   } else if ((command.flags & kCmdWrite) != 0 && obeys_database_limits(core_, c, command)) {
     measure(target_of(db, command, p.args()));
   }
-}
-
-bool DatabaseLimits::begin_if_within_limit(const Client& c, const Pending& p) {
-  if (p.command->db_args != DbArgs::kNone) return false;
-  Database& db = core_.keyspace.db(c.db);
-  if (db.limit() == 0) return true;
-  if (db.bytes_over_limit() > 0 || p.request.wire_bytes > db.limit()) return false;
-  if (obeys_database_limits(core_, c, *p.command)) measure(db);
-  return true;
 }
 
 void DatabaseLimits::measure(Database& db) {

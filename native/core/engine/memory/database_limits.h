@@ -13,6 +13,7 @@
 #include <span>
 #include <vector>
 
+#include "commands/memory_refusal.h"
 #include "state/core.h"
 
 namespace kvasir {
@@ -32,19 +33,17 @@ class DatabaseLimits {
   // One for each database. 0: none.
   void set(std::span<const uint64_t> limits);
 
-  // These return true, and count the refusal, if a limit refuses a write. `flags` are those of the command,
-  // or of the script that it runs.
-  bool refuses_request(const Client& c, const Pending& p, uint64_t flags);
-  bool refuses_command(const Client& c, int db, const Command& command, std::span<const Slice> argv,
-                       uint64_t flags);
+  // These tell whether a limit refuses a write. `flags` are those of the command, or of the script that it
+  // runs.
+  [[nodiscard]] MemoryVerdict check_request(const Client& c, const Pending& p, uint64_t flags) const;
   // For a command of a script that has changed nothing yet.
-  bool refuses_first_change(const Client& c, int db, const Command& command, std::span<const Slice> argv,
-                            bool allows_oom);
+  [[nodiscard]] MemoryVerdict check_first_change(const Client& c, int db, const Command& command,
+                                                 std::span<const Slice> argv, bool allows_oom) const;
+  // For a write outside a transaction: false if check_request() would plainly pass.
+  [[nodiscard]] bool is_near_limit(const Client& c, const Pending& p) const;
 
   // Precedes a command that runs in database `db`, of the client or of its script or transaction.
   void begin_command(const Client& c, int db, const Pending& p);
-  // begin_command() for a write outside a transaction, if refuses_request() is plainly false.
-  bool begin_if_within_limit(const Client& c, const Pending& p);
   // Whether end_execution() must follow the execution.
   [[nodiscard]] bool is_measuring() const { return !measured_.empty(); }
   // Turns the growth into debts. Unless its client has blocked, it also evicts.
@@ -69,6 +68,8 @@ class DatabaseLimits {
   Debt& debt_of(const Database& db) { return debts_[static_cast<size_t>(db.id())]; }
   // The database that MOVE or COPY writes to; otherwise `db`.
   [[nodiscard]] Database& target_of(int db, const Command& command, std::span<const Slice> argv) const;
+  [[nodiscard]] MemoryVerdict check_command(const Client& c, int db, const Command& command,
+                                            std::span<const Slice> argv, uint64_t flags) const;
   void measure(Database& db);
   void incur_debts();
   // Evicts until the debt is paid or mono_us() reaches `until_us`.

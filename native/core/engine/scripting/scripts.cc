@@ -130,7 +130,8 @@ uint64_t Scripts::command_flags(const Command& command, std::span<const Slice> a
 // Returns the error that prevents a script from starting, or "". Admission has already made similar checks on
 // client requests, through command_flags(). These checks matter for scripts with declared flags and inside
 // transactions.
-std::string Scripts::state_error(const Execution& execution) const {
+std::string Scripts::state_error(const Call& call) const {
+  const Execution& execution = call.execution;
   const bool silent = (flags_ & kProgramSilent) != 0;
   const bool replaying = execution.is_replay();
   const int db = execution.client.db;
@@ -153,7 +154,7 @@ std::string Scripts::state_error(const Execution& execution) const {
     }
   }
   if (execution.out_of_memory && !replaying && (flags_ & (kProgramAllowOom | kProgramNoWrites)) == 0) {
-    return "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'";
+    return refuse_oom(call, MemoryLimit::kScriptFlags);
   }
   return {};
 }
@@ -182,7 +183,7 @@ std::optional<ProgramCall> Scripts::begin(const Call& call) {
   if (by_name && program == nullptr) return refuse(call, "NOSCRIPT No matching script.");
   flags_ = by_name ? program->flags : flags_of(call.command, call.argv);
   read_only_ = (call.command.flags & kCmdReadonly) != 0;
-  const std::string error = state_error(call.execution);
+  const std::string error = state_error(call);
   if (!error.empty()) return refuse(call, error);
   if ((flags_ & kProgramSilent) == 0 && (flags_ & kProgramNoWrites) != 0) read_only_ = true;
   execution_ = &call.execution;
@@ -229,6 +230,21 @@ std::string Scripts::redirect_error(const Pending& p) {
   return {};
 }
 
+MemoryVerdict Scripts::check_memory(const Command& command, std::span<const Slice> argv) const {
+  if (execution_->is_replay()) return {};
+  const int db = runner_->client.db;
+  const bool allows_oom = (flags_ & kProgramAllowOom) != 0;
+  // A script that has already written may exceed maxmemory, so that it is not aborted halfway.
+  if (execution_->out_of_memory && !written_ && (command.flags & kCmdDenyoom) != 0 && !allows_oom)
+    return exceeds(server_memory_limit(core_), db);
+  if (core_.keyspace.limits_any_database() && !execution_->changed) {
+    const MemoryVerdict verdict =
+        parts_.limits.check_first_change(execution_->client, db, command, argv, allows_oom);
+    if (!verdict) return verdict;
+  }
+  return check_ceilings(core_, *execution_, Nesting::kScript, command, db);
+}
+
 std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
   const Command* cmd = p.command;
   if (cmd == nullptr || (cmd->is_container && argv.size() > 1)) {
@@ -264,18 +280,8 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
     if (!written_ && parts_.admission.disk_failed()) return parts_.admission.disk_error();
     if (!written_ && !core_.enough_good_replicas()) return "NOREPLICAS Not enough good replicas to write.";
   }
-  // A script that has already written may exceed maxmemory, so that it is not aborted halfway.
-  if (execution_->out_of_memory && !written_ && !replaying && (cmd->flags & kCmdDenyoom) != 0 &&
-      (flags_ & kProgramAllowOom) == 0) {
-    core_.database_stats.of(runner_->client.db).refusals++;
-    return kNoMemoryRoom;
-  }
-  if (core_.keyspace.limits_any_database() && !execution_->changed && !replaying &&
-      parts_.limits.refuses_first_change(execution_->client, runner_->client.db, *cmd, argv,
-                                         (flags_ & kProgramAllowOom) != 0)) {
-    return kNoDatabaseRoom;
-  }
-  if (const char* const error = script_memory_error(core_, *execution_, *cmd)) return error;
+  if (const MemoryVerdict memory = check_memory(*cmd, argv); !memory)
+    return refuse_oom(core_, *cmd, memory.error());
   return redirect_error(p);
 }
 

@@ -12,6 +12,7 @@
 #include <string>
 #include <unordered_map>
 
+#include "commands/memory_refusal.h"
 #include "resp/output.h"
 #include "state/clients/client.h"
 #include "state/core.h"
@@ -113,7 +114,8 @@ class Scripts {
  private:
   [[nodiscard]] const DeclaredProgram* find(const Command& command, Slice name) const;
   [[nodiscard]] uint32_t flags_of(const Command& command, std::span<const Slice> argv) const;
-  [[nodiscard]] std::string state_error(const Execution& execution) const;
+  [[nodiscard]] std::string state_error(const Call& call) const;
+  [[nodiscard]] MemoryVerdict check_memory(const Command& command, std::span<const Slice> argv) const;
   [[nodiscard]] std::string refusal(const Pending& p, std::span<const Slice> argv);
   [[nodiscard]] std::string redirect_error(const Pending& p);
 

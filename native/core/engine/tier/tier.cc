@@ -124,7 +124,7 @@ void Tier::await_frees() {
 
 void Tier::enforce_ceiling() {
   const auto is_reached = [this] {
-    return maxmemory() + eviction_.bytes_over_limit() > process_ceiling(core_.settings);
+    return maxmemory() + eviction_.bytes_over_limit() > request_memory_limit(core_.settings);
   };
   if ((!cannot_refuse_writes() && state() != State::kWriteError) || !is_reached()) return;
   // The first lap may have passed strings already.
