@@ -344,6 +344,17 @@ TEST(a_node_is_full_by_entries_or_by_bytes) {
   kStreamOps.destroy(c);
 }
 
+TEST(the_radix_nodes_of_a_long_stream_are_estimated) {
+  EncodingLimits limits;
+  limits.stream_node_max_entries = 1;
+  const Collection c = Stream::make();
+  Stream& s = Stream::of(c);
+  for (uint64_t i = 1; i <= 20'000; i++) append(&s, {i * 37, 0}, {"f", "v"}, limits);
+  const size_t exact = radix_nodes_of(s.nodes());
+  CHECK(s.nodes().radix_nodes() > exact / 100 * 99 && s.nodes().radix_nodes() < exact / 100 * 101);
+  kStreamOps.destroy(c);
+}
+
 // As XADD with MAXLEN = does, over heads whose numbers change their size.
 TEST(trimming_goes_on_where_it_ended) {
   for (const size_t most : {size_t{1}, size_t{50}, size_t{300}}) {

@@ -3,9 +3,6 @@
 // The last node, which takes the appends, is stored separately: most streams have no other node, and longer
 // streams can append without a search. The other nodes are in a B+-tree. Nodes are added at the end, except
 // from an RDB file or after XSETID lowered the last id, and are mostly removed at the front.
-//
-// XINFO STREAM reports how many nodes Valkey's radix tree would have for the same ids. That count is
-// maintained incrementally.
 #pragma once
 
 #include <cstddef>
@@ -80,7 +77,8 @@ class StreamNodes {
   [[nodiscard]] size_t bytes() const { return tree_.bytes(); }
   // The sum of Listpack::bytes().
   [[nodiscard]] size_t listpack_bytes() const { return listpack_bytes_; }
-  [[nodiscard]] size_t radix_nodes() const { return radix_nodes_; }
+  // The nodes that Valkey's index would have. For a long stream, it is extrapolated from the first nodes.
+  [[nodiscard]] size_t radix_nodes() const;
 
   [[nodiscard]] Place first() const { return {last_ == nullptr ? nullptr : this, tree_.first()}; }
   [[nodiscard]] Place last() const { return {last_ == nullptr ? nullptr : this, {}}; }
@@ -102,17 +100,10 @@ class StreamNodes {
   bool defrag(StreamId* id, Relocator& relocator);
 
  private:
-  // How many radix tree nodes this id would add. Precondition: the id is not present.
-  [[nodiscard]] size_t radix_cost(const StreamId& id) const;
-  // Bit d is set if a stored id shares exactly its first d bytes with this one.
-  [[nodiscard]] unsigned branches(const StreamId& id) const;
-  [[nodiscard]] Place before(const StreamId& id) const;
-
   StreamId last_id_;
   void* last_ = nullptr;  // nullptr: there are no nodes
   Tree tree_;
   size_t listpack_bytes_ = 0;
-  size_t radix_nodes_ = 1;
 };
 
 }  // namespace kvasir
