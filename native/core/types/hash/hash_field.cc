@@ -66,7 +66,11 @@ HashField* HashField::make(Slice field, const HashInput& value, int64_t deadline
   return f;
 }
 
-HashField* HashField::copy_of(const HashField& f) { return make(f.field(), {f.value()}, f.deadline()); }
+HashField* HashField::copy_of(const HashField& f) {
+  if (f.buffer() != nullptr) return make(f.field(), {f.value()}, f.deadline());
+  const auto size = static_cast<size_t>(f.value().end() - f.bytes());
+  return static_cast<HashField*>(memcpy(mem_alloc(size), f.bytes(), size));
+}
 
 void HashField::destroy(HashField* f) {
   if (const StrBuf* b = f->buffer()) b->release();

@@ -48,7 +48,6 @@ class HashField {
   static constexpr size_t kMaxEmbedded = 1024;
 
   static HashField* make(Slice field, const HashInput& value, int64_t deadline);
-  // Copies a field, sharing its value's buffer if it has one.
   static HashField* copy_of(const HashField& f);
   static void destroy(HashField* f);
   // Sets f's value and deadline, and returns the field's new address. If the address differs, f has been
