@@ -10,9 +10,9 @@
 
 namespace kvasir {
 
-// The entry's header, its places in the tables, and the allocator's rounding.
+// The entry's header, its place in the table, and the allocator's rounding.
 inline constexpr size_t kKeyCharge = 40;
-// Cluster mode: the tables of a slot that has keys.
+// Cluster mode: the table of a slot that has keys.
 inline constexpr size_t kSlotCharge = 320;
 
 [[gnu::always_inline]] inline size_t string_charge(const Entry& e) {
