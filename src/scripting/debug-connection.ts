@@ -1,5 +1,7 @@
 /** The connection of a client that is debugging a script. It is read and written synchronously, in the middle of the EVAL. */
+
 import { oneLine } from '../base/bytes.js';
+import { parseArrayRequest } from '../base/request-parser.js';
 import type { NativeServer } from '../native/addon.js';
 import type { DebugClient } from './lua/debugger.js';
 
@@ -25,11 +27,11 @@ export class DebugConnection implements DebugClient {
 
   listen(): readonly string[] | 'malformed' | null {
     for (;;) {
-      const request = readRequest(this.#input);
-      if (request === 'malformed') return request;
-      if (request !== 'unfinished') {
-        this.#input = this.#input.slice(request.size);
-        return request.argv;
+      const request = parseArrayRequest(this.#input, LONGEST, LONGEST);
+      if (request === 'invalid') return 'malformed';
+      if (request !== 'incomplete') {
+        this.#input = this.#input.slice(request.length);
+        return request.args.length === 0 ? 'malformed' : request.args;
       }
       if (this.#input.length > LONGEST) return 'malformed';
       const more = this.native.debugger.read(this.clientId, WAIT_MS);
@@ -43,35 +45,4 @@ export class DebugConnection implements DebugClient {
   close(): void {
     this.native.debugger.closeAfterReply(this.clientId);
   }
-}
-
-interface DebugRequest {
-  readonly argv: string[];
-  /** In bytes. */
-  readonly size: number;
-}
-
-/** The request at the beginning of the input: an array of bulk strings. */
-export function readRequest(input: string): DebugRequest | 'unfinished' | 'malformed' {
-  let at = 0;
-  /** Parses the `<type><number>` line at `at` and advances past it. Returns -1 if it is incomplete, NaN if it is malformed. */
-  const header = (type: string): number => {
-    const end = input.indexOf('\r\n', at);
-    const line = input.slice(at, end < 0 ? undefined : end);
-    if (end < 0) return line === '' || (line[0] === type && line.length < 10) ? -1 : Number.NaN;
-    at = end + 2;
-    return line[0] === type && /^\d{1,7}$/.test(line.slice(1)) ? Number(line.slice(1)) : Number.NaN;
-  };
-  const count = header('*');
-  if (Number.isNaN(count) || count === 0) return 'malformed';
-  if (count < 0) return 'unfinished';
-  const argv: string[] = [];
-  while (argv.length < count) {
-    const size = header('$');
-    if (Number.isNaN(size)) return 'malformed';
-    if (size < 0 || at + size + 2 > input.length) return 'unfinished';
-    argv.push(input.slice(at, at + size));
-    at += size + 2;
-  }
-  return { argv, size: at };
 }

@@ -1,13 +1,12 @@
 /** RESP2 without building values: the text of requests, the ends of replies, and replies as JSON. */
 
 import { requestText } from '../../base/request.js';
+import { ARRAY, BULK, RespScanner } from '../../base/resp-scanner.js';
 import type { Words } from './input.js';
 
 const byteOf = (character: string): number => character.charCodeAt(0);
 const LF = byteOf('\n');
 const CR = byteOf('\r');
-const BULK = byteOf('$');
-const ARRAY = byteOf('*');
 const STATUS = byteOf('+');
 const ERROR = byteOf('-');
 const INTEGER = byteOf(':');
@@ -20,42 +19,21 @@ export function encodeCommands(commands: readonly Words[]): string {
 
 /** Finds the end of a number of replies in a stream. It keeps no bytes, so replies that are too large can be skipped. */
 export class ReplyScanner {
-  /** The first byte of the current line; 0 between lines. */
-  #type = 0;
-  #length = 0;
-  #bulkBytesLeft = 0;
+  readonly #items = new RespScanner();
 
   constructor(private valuesLeft: number) {}
 
   get isDone(): boolean {
-    return this.valuesLeft === 0 && this.#bulkBytesLeft === 0;
+    return this.valuesLeft === 0;
   }
 
   /** Returns the end of the replies in `chunk`, or its length. */
   scan(chunk: Buffer, from: number): number {
-    let at = from;
-    while (at < chunk.length && !this.isDone) {
-      if (this.#bulkBytesLeft > 0) {
-        const skipped = Math.min(this.#bulkBytesLeft, chunk.length - at);
-        this.#bulkBytesLeft -= skipped;
-        at += skipped;
-        continue;
-      }
-      const byte = chunk[at++]!;
-      if (this.#type === 0) this.#type = byte;
-      else if (byte === LF) this.#endLine();
-      else if (byte === MINUS) this.#length = -1;
-      else if (byte !== CR) this.#length = this.#length * 10 + byte - ZERO;
-    }
-    return at;
-  }
-
-  #endLine(): void {
-    this.valuesLeft--;
-    if (this.#type === ARRAY && this.#length > 0) this.valuesLeft += this.#length;
-    if (this.#type === BULK && this.#length >= 0) this.#bulkBytesLeft = this.#length + 2;
-    this.#type = 0;
-    this.#length = 0;
+    const items = this.#items;
+    items.feed(chunk, from);
+    while (!this.isDone && items.next())
+      this.valuesLeft += (items.type === ARRAY ? Math.max(0, items.number) : 0) - 1;
+    return items.at;
   }
 }
 

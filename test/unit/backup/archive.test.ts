@@ -326,6 +326,8 @@ test('the scanner finds the same wherever the log is cut, and nothing inside val
     ]);
   }
   expect(() => new LogScanner().scan(Buffer.from('*1\r\nPING\r\n'))).toThrow('damaged at offset 4');
+  for (const torn of ['#TS:17', '*1', '*1\r\n$4', ''])
+    expect(() => new LogScanner().scan(Buffer.from(torn + '\0'.repeat(9))), torn).toThrow('damaged');
 });
 
 test('the sections of a log keep its transactions and databases, wherever its parts end', async () => {
