@@ -59,6 +59,8 @@ interface PendingRequest<T> {
   readonly reject: (error: NodeError) => void;
 }
 
+type Preparation<T> = (connection: Connection<T>) => Promise<unknown>;
+
 /** The methods that Connection and ReconnectingConnection share. */
 export type Requester = Pick<
   Connection,
@@ -104,9 +106,12 @@ export class Connection<T = Value> {
       socket.on(event, () => this.#fail('the node closed the connection', ConnectionLostError));
   }
 
-  /** Connects, authenticates, and checks `address.expected`. @throws NodeError */
-  static open(address: Address, access: Access): Promise<Connection> {
-    return Connection.openWith(address, access, TEXT_REPLIES);
+  /**
+   * Connects, authenticates, checks `address.expected`, and runs `prepare`. The connection is closed if a step fails.
+   * @throws NodeError
+   */
+  static open(address: Address, access: Access, prepare?: Preparation<Value>): Promise<Connection> {
+    return Connection.openWith(address, access, TEXT_REPLIES, prepare);
   }
 
   /** As open(), with another decoder, which must decode errors as ReplyError. */
@@ -114,12 +119,14 @@ export class Connection<T = Value> {
     address: Address,
     access: Access,
     decoder: ReplyDecoder<T>,
+    prepare?: Preparation<T>,
   ): Promise<Connection<T>> {
     const connection = new Connection(await dial(address, access), address, access, decoder);
     const { user, password } = access;
     try {
       if (password !== null) await connection.ask(['AUTH', ...(user === null ? [] : [user]), password]);
       if (address.expected !== undefined) await requireIdentity(connection, address.expected, decoder.textOf);
+      await prepare?.(connection);
     } catch (error) {
       connection.close();
       throw error;

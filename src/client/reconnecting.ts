@@ -5,7 +5,15 @@
 import { monotonicMs } from '../base/clock.js';
 import { ReplyError } from '../base/reply-reader.js';
 import type { Address } from './address.js';
-import { type Access, type Argument, Connection, nameOf, type Requester, type Value } from './connection.js';
+import {
+  type Access,
+  type Argument,
+  type Connection,
+  nameOf,
+  type Requester,
+  type Value,
+} from './connection.js';
+import { DatabaseConnection } from './database-connection.js';
 import { ConnectionLostError, NodeError } from './errors.js';
 import { describeRefusal } from './permissions.js';
 
@@ -35,21 +43,17 @@ export class ReconnectingConnection implements Requester {
   readonly ip: string;
   readonly address: Address;
   readonly access: Access;
-  /** Runs on each new connection before it is used. Throws a NodeError to refuse the server. */
-  verify: (connection: Connection) => Promise<void> = async () => {};
   /** Once this is set, only the server's status can be read. Any other request fails with this reason. */
   restriction: string | null = null;
-  #connection: Connection;
+  readonly #link: DatabaseConnection;
   /** Requests wait for this in call order. It stays rejected after a failed reconnection. */
   #ready: Promise<void> = Promise.resolve();
-  /** Null until a SELECT: the login then decides, and not always for database 0. */
-  #database: Argument | null = null;
   #isWatching = false;
   #lastReplyAt = monotonicMs();
   #closed = false;
 
-  private constructor(connection: Connection) {
-    this.#connection = connection;
+  private constructor(link: DatabaseConnection, connection: Connection) {
+    this.#link = link;
     this.name = connection.name;
     this.ip = connection.ip;
     this.address = connection.address;
@@ -58,7 +62,17 @@ export class ReconnectingConnection implements Requester {
 
   /** @throws NodeError */
   static async open(address: Address, access: Access): Promise<ReconnectingConnection> {
-    return new ReconnectingConnection(await Connection.open(address, access));
+    const link = new DatabaseConnection({ address, access });
+    return new ReconnectingConnection(link, await link.connect());
+  }
+
+  /** See DatabaseConnection.verify. */
+  set verify(verify: DatabaseConnection['verify']) {
+    this.#link.verify = verify;
+  }
+
+  get #connection(): Connection {
+    return this.#link.last!;
   }
 
   close(): void {
@@ -97,7 +111,7 @@ export class ReconnectingConnection implements Requester {
       const replies = await Promise.all(requests.map((args) => this.#connection.request(args, timeoutMs)));
       this.#lastReplyAt = monotonicMs();
       for (const [i, [command, database]] of requests.entries()) {
-        if (command === 'SELECT' && replies[i] === 'OK') this.#database = database!;
+        if (command === 'SELECT' && replies[i] === 'OK') this.#link.database = Number(database);
         if (command === 'WATCH' && replies[i] === 'OK') this.#isWatching = true;
         if (command === 'EXEC' || command === 'UNWATCH') this.#isWatching = false;
       }
@@ -125,15 +139,10 @@ export class ReconnectingConnection implements Requester {
     }
     if (this.#closed || this.#isWatching || !(this.#connection.failure instanceof ConnectionLostError))
       return;
-    const connection = await Connection.open(this.address, this.access);
-    try {
-      await this.verify(connection);
-      if (this.#database !== null) await connection.ask(['SELECT', this.#database]);
-    } catch (error) {
-      connection.close();
-      throw error;
-    }
-    this.#connection = connection;
+    const connection = await this.#link.connect();
     if (this.#closed) connection.close();
+    // The server has accepted this SELECT before, so a refusal is an error even for database 0.
+    const { database, selection } = this.#link;
+    if (database !== undefined && selection !== 'selected') await connection.ask(['SELECT', database]);
   }
 }

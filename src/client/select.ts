@@ -12,16 +12,18 @@ interface Server {
 export const deniesDatabase = ({ message }: ReplyError): boolean =>
   /^NOPERM .* access database/.test(message);
 
+/** `implied`: the server forbids or lacks SELECT, and is in database 0. `needs-login`: it would be, after a login. */
+export type Selection = 'selected' | 'implied' | 'needs-login';
+
 /**
- * Database 0 is asked for too, because under `acl-select-database` a user begins in its own. A server that only forbids or
- * lacks SELECT is in database 0 already.
- * @returns false if database 0 cannot be selected before a login
+ * Database 0 is asked for too, because under `acl-select-database` a user begins in its own. Without `db`, the login decides.
  * @throws RefusalError
  */
-export async function selectDatabase(server: Server, db: number): Promise<boolean> {
+export async function selectDatabase(server: Server, db: number | undefined): Promise<Selection> {
+  if (db === undefined) return 'implied';
   const reply = await server.request(['SELECT', db]);
-  if (!(reply instanceof ReplyError)) return true;
+  if (!(reply instanceof ReplyError)) return 'selected';
   if (db !== 0 || deniesDatabase(reply))
     throw new RefusalError(server.name, `${reply.message} (SELECT ${db})`, reply);
-  return !reply.message.startsWith('NOAUTH');
+  return reply.code === 'NOAUTH' ? 'needs-login' : 'implied';
 }

@@ -2,11 +2,11 @@
 import { type Fields, parseInfo } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { formatAddress } from '../../client/address.js';
-import { Connection, type Endpoint } from '../../client/connection.js';
-import { NodeError } from '../../client/errors.js';
+import type { Connection, Endpoint } from '../../client/connection.js';
+import { DatabaseConnection } from '../../client/database-connection.js';
+import { NodeError, RefusalError } from '../../client/errors.js';
 import { readInfo } from '../../client/info.js';
 import { describeRefusal } from '../../client/permissions.js';
-import { selectDatabase } from '../../client/select.js';
 
 export interface Location extends Endpoint {
   /** Undefined for the database in which the user's connections begin. */
@@ -15,11 +15,11 @@ export interface Location extends Endpoint {
 
 export class Node {
   readonly name: string;
-  #connection: Connection | null = null;
-  #selects = false;
+  readonly #link: DatabaseConnection;
 
   constructor(readonly location: Location) {
     this.name = formatAddress(location.address);
+    this.#link = new DatabaseConnection(location, location.db);
   }
 
   /** The commands that make another connection like that of connect(). */
@@ -28,26 +28,16 @@ export class Node {
     const user = access.user === null ? [] : [access.user];
     return [
       ...(access.password === null ? [] : [['AUTH', ...user, access.password]]),
-      ...(this.#selects ? [['SELECT', `${db}`]] : []),
+      ...(this.#link.selection === 'selected' ? [['SELECT', `${db}`]] : []),
     ];
   }
 
   /** Connects anew if need be: the server may close an idle connection during the other one's rounds. @throws NodeError */
   async connect(): Promise<Connection> {
-    if (this.#connection?.closed === false) return this.#connection;
-    const { address, access, db } = this.location;
-    const connection = await Connection.open(address, access);
-    try {
-      const reply = db === undefined ? null : await connection.request(['SELECT', db]);
-      this.#selects = reply === 'OK';
-      if (reply instanceof ReplyError && reply.code === 'NOAUTH') throw this.#lacksPassword();
-      // This decides whether the refusal matters.
-      if (db !== undefined && !this.#selects) await selectDatabase(connection, db);
-    } catch (error) {
-      connection.close();
-      throw error;
-    }
-    this.#connection = connection;
+    const connection = await this.#link.connect().catch((error: unknown) => {
+      throw error instanceof RefusalError && error.reply.code === 'NOAUTH' ? this.#lacksPassword() : error;
+    });
+    if (this.#link.selection === 'needs-login') throw this.#lacksPassword();
     return connection;
   }
 
@@ -72,6 +62,6 @@ export class Node {
   }
 
   close(): void {
-    this.#connection?.close();
+    this.#link.close();
   }
 }

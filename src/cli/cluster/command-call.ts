@@ -25,16 +25,8 @@ export function runCall(
     !(replica ? options.onlyPrimaries : options.onlyReplicas);
   const { db } = options;
   context.report.step(`Calling ${words.join(' ')}${db === undefined ? '' : ` in database ${db}`}`);
-  const open = async (address: Address) => {
-    const connection = await Connection.openWith(address, context.access, FRAMES);
-    try {
-      if (db !== undefined) await selectDatabase(connection, db);
-      return connection;
-    } catch (error) {
-      connection.close();
-      throw error;
-    }
-  };
+  const open = (address: Address) =>
+    Connection.openWith(address, context.access, FRAMES, (connection) => selectDatabase(connection, db));
   const targetOf = (member: Member) => ({ name: member.name, open: () => reopen(member, open) });
   return onEachNode(context, seed, selected, (members) =>
     callNodes(context.report, members.map(targetOf), words, 0),

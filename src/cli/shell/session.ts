@@ -226,7 +226,7 @@ export class Session {
   async #configure(connection: Connection<Frame>): Promise<void> {
     const { protocol, database } = this.#settings;
     if (protocol !== 2) await connection.ask(['HELLO', protocol]);
-    this.#configured = database === undefined || (await selectDatabase(connection, database));
+    this.#configured = (await selectDatabase(connection, database)) !== 'needs-login';
   }
 
   /** Outside a cluster, a replica redirects only clients that have asked for it. Older servers refuse the request. */

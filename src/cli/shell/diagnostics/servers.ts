@@ -3,9 +3,9 @@
 import { ReplyError } from '../../../base/reply-reader.js';
 import { type Address, formatAddress } from '../../../client/address.js';
 import { isReplica, type NodeLine, parseNodes } from '../../../client/cluster/nodes-text.js';
-import { type Access, Connection } from '../../../client/connection.js';
+import type { Access, Connection } from '../../../client/connection.js';
+import { DatabaseConnection } from '../../../client/database-connection.js';
 import { NodeError, ToolError } from '../../../client/errors.js';
-import { selectDatabase } from '../../../client/select.js';
 import type { SessionSettings } from '../session.js';
 
 /**
@@ -16,38 +16,30 @@ const NOT_A_CLUSTER = /cluster support disabled|unknown command/;
 
 export class Server {
   readonly name: string;
-  #connection: Connection | null = null;
+  readonly #link: DatabaseConnection | null;
 
   constructor(
-    private readonly address: Address | null,
-    private readonly access: Access,
-    private readonly database: number | undefined,
+    address: Address | null,
+    access: Access,
+    database: number | undefined,
     readonly nodeId = '',
   ) {
     this.name = address === null ? nodeId : formatAddress(address);
+    this.#link = address && new DatabaseConnection({ address, access }, database);
   }
 
   get connected(): boolean {
-    return this.#connection?.closed === false;
+    return this.#link?.isOpen ?? false;
   }
 
   /** Returns the open connection, or a new one. @throws NodeError */
   async connect(): Promise<Connection> {
-    if (this.connected) return this.#connection!;
-    if (this.address === null) throw new NodeError(this.name, 'its address is not known');
-    const connection = await Connection.open(this.address, this.access);
-    this.#connection = connection;
-    try {
-      if (this.database !== undefined) await selectDatabase(connection, this.database);
-    } catch (error) {
-      connection.close();
-      throw error;
-    }
-    return connection;
+    if (this.#link === null) throw new NodeError(this.name, 'its address is not known');
+    return this.#link.connect();
   }
 
   close(): void {
-    this.#connection?.close();
+    this.#link?.close();
   }
 }
 
