@@ -135,17 +135,20 @@ void ServerObject::turn() {
     if (direct_ != nullptr && direct_->take_news()) report_pipe_news();
   }
   in_turn_ = false;
-  if (scope_) {
-    scope_.reset();
+  if (scope_ != nullptr) {
+    const napi_status closed = napi_close_callback_scope(Env(), scope_);
+    CHECK(closed != napi_callback_scope_mismatch);
+    scope_ = nullptr;
     handles_.reset();
   }
 }
 
 void ServerObject::enter_js() {
   DCHECK(!in_v8_interrupt());
-  if (!in_turn_ || scope_) return;
+  if (!in_turn_ || scope_ != nullptr) return;
   handles_.emplace(Env());
-  scope_.emplace(Env(), async_);
+  // Napi::CallbackScope would create a resource object, which Node ignores.
+  check_status(Env(), napi_open_callback_scope(Env(), Env().Undefined(), async_, &scope_));
 }
 
 template <class Notify>

@@ -117,7 +117,7 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   // The destructor has begun. It runs for a live server only while Node frees the thread's JavaScript.
   bool is_destroyed_ = false;
   std::optional<Napi::HandleScope> handles_;
-  std::optional<Napi::CallbackScope> scope_;
+  napi_callback_scope scope_ = nullptr;
 };
 
 // Writes an already encoded reply.

@@ -167,25 +167,22 @@ void ServerObject::enter_program(Call& call, const ProgramCall& program) {
   const napi_value result = returned ? *returned : static_cast<napi_value>(on_terminated_.Call({}));
   program_strings_.clear();
   if (result == nullptr) throw Napi::Error::New(env);
-  napi_valuetype type;
-  check_status(env, napi_typeof(env, result, &type));
-  if (type == napi_string || (type == napi_object && Napi::Value(env, result).IsBuffer())) {
-    if (!program_strings_.add(env, result, program.text))
-      throw Napi::TypeError::New(env, "the result is not a byte string");
-    call.reply().bulk(program_strings_.all()[0]);
-    program_strings_.clear();
-  } else if (type == napi_number) {
-    int64_t n = 0;
-    check_status(env, napi_get_value_int64(env, result, &n));
-    call.reply().integer(n);
+  if (int64_t n = 0; napi_get_value_int64(env, result, &n) == napi_ok) return call.reply().integer(n);
+  const bool is_encoded = !returned || ends_[0] != 0;
+  if (!program_strings_.add(env, result, program.text && !is_encoded))
+    throw Napi::TypeError::New(env, "the result is not a byte string");
+  const Slice bytes = program_strings_.all()[0];
+  if (!is_encoded) {
+    call.reply().bulk(bytes);
+  } else if (bytes[0] != '!') {
+    write_reply(call.reply(), bytes);
   } else {
-    const std::string reply = latin1_bytes(Napi::Object(env, result).Get("encoded"));
-    if (reply[0] != '!') return write_reply(call.reply(), reply);
     // An error from one of the script's commands, already counted in errorstats.
     call.command.failed++;
     call.reply().raw({"-", 1});
-    call.reply().raw({reply.data() + 1, reply.size() - 1});
+    call.reply().raw({bytes.data + 1, bytes.size - 1});
   }
+  program_strings_.clear();
 }
 
 }  // namespace kvasir

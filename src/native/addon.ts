@@ -31,7 +31,7 @@ import type { RdbBinding } from './rdb.js';
 import type { ReactorBinding } from './reactor.js';
 import type { ReplicationBinding } from './replication.js';
 import type { RoomBinding } from './room.js';
-import type { ProgramReply, ScriptsBinding } from './scripts.js';
+import type { ScriptsBinding } from './scripts.js';
 import type { ParametersBinding, SettingsBinding } from './settings.js';
 import type { StatsBinding } from './stats.js';
 import type { TestingBinding } from './testing.js';
@@ -67,6 +67,8 @@ export interface NativeCallbacks {
   /**
    * Runs a script or function. Its keys, and then its other arguments, are in `joined` and `offsets`.
    * `number` is the ID given to `scripts.declare`, or -1 for EVAL, whose source and key count precede the keys.
+   * Returns an integer, a bulk string, or the text of an EncodedReply. For the last it sets `offsets[0]` to 1, otherwise to 0,
+   * which costs less than reading a property.
    */
   program(
     number: number,
@@ -75,7 +77,7 @@ export interface NativeCallbacks {
     keys: number,
     count: number,
     joined: string,
-  ): ProgramReply;
+  ): string | Buffer | number;
   /** Follows an upcall that returned undefined: the client waits for `answerTask`. */
   task(clientId: number, taskId: number): void;
   /** 0 debug, 1 verbose, 2 notice, 3 warning. */

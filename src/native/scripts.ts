@@ -11,13 +11,9 @@ export interface ScriptsBinding {
   /**
    * Must be called once, before the first command. Returns the limits that this Node cannot keep in full.
    * @param cells see src/scripting/supervision.ts
-   * @param terminated returns the reply of a script that was terminated. None of its `finally` blocks has run.
+   * @param terminated returns the encoded reply of a script that was terminated. None of its `finally` blocks has run.
    */
-  supervise(
-    cells: Opaque<Int32Array>,
-    heapSizeLimit: Uint64,
-    terminated: Opaque<() => ProgramReply>,
-  ): string[];
+  supervise(cells: Opaque<Int32Array>, heapSizeLimit: Uint64, terminated: Opaque<() => string>): string[];
   /** For the first two, 0 is no limit. */
   setLimits(busyMs: number, growthBytes: number, heapBytes: number, arrayBytes: Uint64): void;
   /** Calls `work` with the watchdog's interrupts on. Returns undefined if it was terminated. */

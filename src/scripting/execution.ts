@@ -6,7 +6,7 @@
 import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
-import type { ProgramKind, ProgramReply } from '../native/scripts.js';
+import type { ProgramKind } from '../native/scripts.js';
 import type { HasRoom } from './copies.js';
 import { collectGarbage, heapCapacity, heapSizeLimit, MB } from './heap.js';
 import { releaseRunningLibrary } from './js/engine.js';
@@ -118,10 +118,10 @@ export class Execution implements Supervision {
     throw new LibraryError(this.#recover());
   }
 
-  #terminated(): ProgramReply {
+  #terminated(): string {
     const reason = this.#recover();
     this.end();
-    return { encoded: `-ERR ${reason}\r\n` };
+    return `-ERR ${reason}\r\n`;
   }
 
   /**

@@ -78,6 +78,8 @@ export class Loop {
   #currentHz = 0;
   /** markActive() was called since the last round. */
   #hadActivity = false;
+  /** Like a write, a script needs no faster cron. */
+  #hasRunScript = false;
   #idleSince = 0;
   /** The time of the last round, and the count of changes that it saw. */
   #roundAt = 0;
@@ -107,10 +109,13 @@ export class Loop {
             cutDetached(joined, offsets, 0, argc),
           ),
         program: (number, clientId, resp, keys, count, joined) => {
-          this.markActive();
+          this.#hasRunScript = true;
           // A script that runs long lets earlier replies leave, and no JavaScript can run then.
           this.endBatch();
-          return options.context().programs.run(number, clientId, resp, keys, count, joined, offsets);
+          const reply = options.context().programs.run(number, clientId, resp, keys, count, joined, offsets);
+          const isEncoded = typeof reply === 'object' && 'encoded' in reply;
+          offsets[0] = Number(isEncoded);
+          return isEncoded ? reply.encoded : reply;
         },
         task: (clientId, taskId) => this.#replyLater(clientId, taskId),
         log: (level, message) => options.log.write(LEVELS[level]!, Buffer.from(message, 'latin1')),
@@ -179,8 +184,9 @@ export class Loop {
     if (changes === undefined) return;
     this.#roundAt = monotonicMs();
     const stirred = this.#hadActivity;
-    this.#hadActivity = false;
-    if (this.#options.onCron(changes, stirred || changes !== this.#changes || changes === null) || stirred) {
+    const isBusy = stirred || this.#hasRunScript || changes !== this.#changes || changes === null;
+    this.#hadActivity = this.#hasRunScript = false;
+    if (this.#options.onCron(changes, isBusy) || stirred) {
       this.#idleSince = monotonicMs();
       if (this.#currentHz !== this.#hz) this.#setRate(this.#hz);
     } else if (this.#hz > IDLE_HZ && monotonicMs() - this.#idleSince >= IDLE_AFTER_MS) {

@@ -8,7 +8,7 @@ const BUFFER_BYTES = 16 * 1024;
 const buffer = Buffer.alloc(BUFFER_BYTES);
 
 /** Up to this length, a loop over a string is faster than a regular expression and a native copy. */
-const PIECE_LENGTH = 32;
+const PIECE_LENGTH = 64;
 const LONGEST_ESCAPE = 6;
 /** Matches a string that needs no escapes. V8 does this faster than it searches for a special character. */
 const PLAIN = /^[ !#-.0-[\]-~\x80-\xff]*$/;
