@@ -20,13 +20,6 @@ const PAYLOAD_AT = LIGHT_HEADER + MODULE_HEADER;
 /** `publisher`: the link carries only published messages from here on. */
 export type FrameKind = 'controller' | 'publisher';
 
-export function lightMessage(type: number, body: Uint8Array): Buffer {
-  const bytes = Buffer.allocUnsafe(LIGHT_HEADER + body.length);
-  lightHeader(bytes, type, bytes.length);
-  bytes.set(body, LIGHT_HEADER);
-  return bytes;
-}
-
 /** The JSON of entries, states and their records, which the leader sends to every node. They are immutable. */
 const encoded = new WeakMap<object, Buffer>();
 

@@ -567,7 +567,7 @@ export class Cluster implements ShardNode {
   // ------------------------------------------------------------------ events from the native core
 
   publishToBus(channel: string, message: string, sharded: boolean): void {
-    this.topology.publish(Buffer.from(channel, 'latin1'), Buffer.from(message, 'latin1'), sharded);
+    this.topology.publish(channel, message, sharded);
     if (this.#isPublishing) return;
     this.#isPublishing = true;
     // It runs at the end of this turn of the core, whereas settleSoon() takes a further iteration of the event loop.

@@ -6,6 +6,7 @@
 import type { BusLinks } from '../bus/link.js';
 import type { BusStats } from '../bus/wire/stats.js';
 import type { LoadedData } from '../node/data-files.js';
+import type { Durability } from '../node/durability.js';
 import type { NodeSettings } from '../node/settings.js';
 import type { ClusterStatus } from '../replication/durable-replication.js';
 import type { PrimaryNode } from '../replication/replica-types.js';
@@ -78,10 +79,10 @@ export interface Topology {
   tick(skipped: number): void;
   /** Ends a batch of events and runs the pending work. Messages may leave only afterwards. */
   settle(): void;
-  publish(channel: Uint8Array, message: Uint8Array, sharded: boolean): void;
+  publish(channel: string, message: string, sharded: boolean): void;
   /** Queues more of the published messages, if they leave in batches. settle() does so too. */
   proceedPublishing(): void;
   killLinks(node: ClusterNode, direction: 'from' | 'to' | 'all'): void;
   /** The bytes are valid until the next call. */
-  nodesConfBytes(durability: string | null): Buffer;
+  nodesConfBytes(durability: Durability | null): Buffer;
 }

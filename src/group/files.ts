@@ -1,4 +1,5 @@
 /** A node's files. group.conf has what must outlast a damaged controller's file, which lies beside it. */
+
 import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import { groupFileName } from '../config/group.js';
@@ -6,14 +7,14 @@ import { decodeSaved } from '../controller/file-format.js';
 import type { Saved } from '../controller/node/storage/saved.js';
 import type { NativeServer } from '../native/addon.js';
 import { ControllerFile } from '../node/controller-file.js';
+import { type Durability, durabilityVariable, parseDurability } from '../node/durability.js';
 import { NodesFile, NodesFileError } from '../node/nodes-file.js';
 import type { Identity } from './world.js';
 
 export interface Found {
   readonly saved: Saved | null;
   readonly identity: Identity | null;
-  /** See node/durability.ts. */
-  readonly durability: string | null;
+  readonly durability: Durability | null;
   /** The group's name. Null without a file, and in a file that release 0.3 wrote. */
   readonly name: string | null;
 }
@@ -72,18 +73,17 @@ export class GroupFiles {
     return {
       saved: isUsable ? decoded.saved : null,
       identity,
-      durability: durability ?? null,
+      durability: parseDurability(durability ?? ''),
       name: /^group (\S+)\s*$/m.exec(text)?.[1] ?? null,
     };
   }
 
   /** Returns false on failure. A newcomer has no identity. */
-  save(identity: Identity | null, durability: string | null): boolean {
-    const rest = durability === null ? '' : ` durability ${durability}`;
+  save(identity: Identity | null, durability: Durability | null): boolean {
     const text =
       identity === null
         ? ''
-        : `node ${identity.node} log ${identity.cluster}${rest}\ngroup ${this.config.str('failover-group')}\n`;
+        : `node ${identity.node} log ${identity.cluster}${durabilityVariable(durability)}\ngroup ${this.config.str('failover-group')}\n`;
     return (this.#file?.save(text, true) ?? null) === null;
   }
 

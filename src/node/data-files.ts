@@ -14,14 +14,13 @@ import { newId } from '../replication/history.js';
 import type { Replication } from '../replication/replication.js';
 import type { Verdict } from '../shard/recover.js';
 import {
-  cleanShutdown,
   DURABILITY_PARAMETERS,
+  type Durability,
+  durabilityVariable,
+  fileNamedByNode,
   isComplete,
   OTHER_SHARD,
   runningDurability,
-  USED_STANDALONE,
-  vouchedFile,
-  vouchesForAof,
   whenIncomplete,
 } from './durability.js';
 
@@ -65,9 +64,9 @@ export class DataFiles {
    * The `durability` variable of nodes.conf. Until the files are loaded, it has the value from the previous
    * run.
    */
-  #durability: string | null;
+  #durability: Durability | null;
   /** The last save: its value, and whether the controller's file was failing. */
-  #lastSave: { readonly value: string | null; isProvisional: boolean };
+  #lastSave: { readonly value: Durability | null; isProvisional: boolean };
   /**
    * The highest offset that we may report while #unconfirmed: our data match the shard's history only up to
    * here.
@@ -94,12 +93,12 @@ export class DataFiles {
   /** `dir` or `dbfilename` has changed, so the next start may load an older RDB file. */
   #rdbRenamed = false;
 
-  constructor(deps: DataFilesDependencies, saved: string | null, recoveryOffset?: number) {
+  constructor(deps: DataFilesDependencies, saved: Durability | null, recoveryOffset?: number) {
     this.#deps = deps;
     this.#recoveryOffset = recoveryOffset;
     this.#durability = saved;
     this.#lastSave = { value: saved, isProvisional: false };
-    this.#offsetLimit = saved === OTHER_SHARD ? 0 : Infinity;
+    this.#offsetLimit = saved?.kind === 'other-shard' ? 0 : Infinity;
     this.#nodesConfDirectory = deps.config.value('dir');
     deps.config.onChange((names) => {
       this.#rdbRenamed ||= names.includes('dir') || names.includes('dbfilename');
@@ -120,10 +119,11 @@ export class DataFiles {
    * The value to store in nodes.conf. A nodes.conf in a previous `dir` must not say that the data files there
    * are complete.
    */
-  get durability(): string | null {
-    if (this.#durability === OTHER_SHARD) return OTHER_SHARD;
+  get durability(): Durability | null {
+    if (this.#durability?.kind === 'other-shard') return OTHER_SHARD;
     // The controller's file may not say yet that the copy is incomplete, or has lost its term.
-    if (this.#deps.isStoreFailing()) return this.#lastSave.value === USED_STANDALONE ? USED_STANDALONE : null;
+    if (this.#deps.isStoreFailing())
+      return this.#lastSave.value?.kind === 'used-standalone' ? this.#lastSave.value : null;
     return this.#nodesConfDirectory === this.#deps.config.value('dir') ? this.#durability : null;
   }
 
@@ -159,13 +159,14 @@ export class DataFiles {
 
   /** What the previous run, or a standalone server since, has recorded of the loaded files. */
   get verdict(): Verdict {
-    if (this.#durability === OTHER_SHARD || this.#durability === USED_STANDALONE) return this.#durability;
+    const kind = this.#durability?.kind;
+    if (kind === 'other-shard' || kind === 'used-standalone') return kind;
     return this.assessLoad().intact ? 'complete' : 'incomplete';
   }
 
-  /** Before the load: see vouchedFile(). */
-  get vouchedFile(): DataFile | null {
-    return vouchedFile(this.#durability);
+  /** Before the load: see fileNamedByNode(). */
+  get namedFile(): DataFile | null {
+    return fileNamedByNode(this.#durability);
   }
 
   assessLoad(): LoadedData {
@@ -178,7 +179,7 @@ export class DataFiles {
     const least = Number(config.bool('durable-replication') && !isControlled() && found);
     // An AOF without keys may have the last deletions.
     const counts = found || !config.bool('durable-replication');
-    const isFromAof = aof.foundAtStart && counts && vouchesForAof(this.#durability);
+    const isFromAof = aof.foundAtStart && counts && fileNamedByNode(this.#durability) === 'aof';
     if (intact) this.#leastOffset = least;
     const aofOffset = aof.start.loadedOffset;
     // Without its AOF, a replica with save points would have reported the offset of its snapshot.
@@ -250,7 +251,8 @@ export class DataFiles {
     const { aof, config, rdb } = this.#deps;
     this.distrustOldFile();
     if (!this.#unconfirmed) [this.#leastOffset, this.#offsetLimit] = [0, Infinity];
-    if (this.#durability === OTHER_SHARD && (this.#unconfirmed || (rdb.predatesSync && !aof.hasBase))) return;
+    if (this.#durability?.kind === 'other-shard' && (this.#unconfirmed || (rdb.predatesSync && !aof.hasBase)))
+      return;
     this.#record(aof.hasBase ? runningDurability(config) : null);
   }
 
@@ -267,9 +269,10 @@ export class DataFiles {
     if (isOtherHistory || offset < this.#offsetBeforeSync) this.#record(OTHER_SHARD);
   }
 
-  #record(durability: string | null): void {
+  #record(durability: Durability | null): void {
     const hasRecovered = this.#lastSave.isProvisional && !this.#deps.isStoreFailing();
-    if ((durability === this.#durability && !hasRecovered) || this.#isShutDown) return;
+    const isSame = durabilityVariable(durability) === durabilityVariable(this.#durability);
+    if ((isSame && !hasRecovered) || this.#isShutDown) return;
     this.#lastSave.isProvisional = false;
     this.#durability = durability;
     this.#isSavePending = true;
@@ -301,9 +304,12 @@ export class DataFiles {
     this.update();
     this.#isShutDown = true;
     const file = this.completeFile;
-    if (this.#trusted) this.#durability = cleanShutdown(aof.isNewest ? 'aof' : 'snapshot', false);
-    else if (this.#durability !== OTHER_SHARD)
+    if (this.#trusted)
+      this.#durability = { kind: 'stopped', file: aof.isNewest ? 'aof' : 'snapshot', isEmpty: true };
+    else if (this.#durability?.kind !== 'other-shard')
       this.#durability =
-        file === null ? whenIncomplete(this.#durability) : cleanShutdown(file, native.cluster.hasKeys());
+        file === null
+          ? whenIncomplete(this.#durability)
+          : { kind: 'stopped', file, isEmpty: !native.cluster.hasKeys() };
   }
 }

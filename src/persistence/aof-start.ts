@@ -26,6 +26,8 @@ export interface AofStartDependencies {
   readonly config: Config;
   readonly log: Log;
   readonly native: NativeServer;
+  /** Aborted when the server ends. */
+  readonly signal: AbortSignal;
   readonly directory: DataDirectory;
   /** Starts writing a snapshot to a file. Null: it failed to start. Failures are logged. */
   readonly rewrite: (path: string, format: BaseFormat) => SnapshotJob | null;
@@ -71,7 +73,6 @@ export class AofStart {
   /** The replication offset that a node has recorded for the loaded data, or -1. */
   loadedOffset = -1;
   #firstBase: SnapshotJob | null = null;
-  #isCancelled = false;
 
   /** `opened` is called once the files hold the data and take writes. */
   constructor(
@@ -97,7 +98,6 @@ export class AofStart {
 
   /** The server is ending. */
   cancel(): void {
-    this.#isCancelled = true;
     this.#firstBase?.cancel('shutdown');
   }
 
@@ -121,7 +121,7 @@ export class AofStart {
     mayBeReplaced: boolean,
     sections?: AofSections,
   ): Promise<'loaded' | 'passed-over' | 'set-aside'> {
-    const { config, directory, log, native } = this.deps;
+    const { config, directory, log, native, signal } = this.deps;
     const isReadOnly = !config.bool('appendonly');
     const { appendonly } = directory.use;
     // A change of `rename-command`, `databases` or `cluster-enabled` can make past commands invalid.
@@ -130,11 +130,12 @@ export class AofStart {
     const deps = { ...loadDependencies(this.deps, this.store, true, mayFail), isReadOnly, sections };
     if (isReadOnly && equalSnapshot !== null && !sections && (await this.#loadEqualSnapshot(found)))
       return 'loaded';
-    if (this.#isCancelled) return 'passed-over';
+    signal.throwIfAborted();
     const began = performance.now();
     const loaded = await (isReadOnly ? this.#loadUnlocked(found, deps) : this.#loadOwn(deps));
     // If the server closed during the load, the lock is released and another server may own the files.
-    if (this.#isCancelled || loaded?.outcome === 'missing') return 'passed-over';
+    signal.throwIfAborted();
+    if (loaded?.outcome === 'missing') return 'passed-over';
     if (loaded === null || hasFailed(loaded.outcome)) {
       if (mayUseSnapshot) directory.passOver('aof');
       else if (!(mayBeReplaced && loaded?.outcome === 'damaged' && directory.setDamagedAside()))
@@ -151,13 +152,13 @@ export class AofStart {
 
   /** Loads the snapshot that has the AOF's data, as if it were that AOF. That is faster, and keeps the keys' use counts. */
   async #loadEqualSnapshot({ manifest }: FoundAof): Promise<boolean> {
-    const { config, log, native, loadRdb } = this.deps;
+    const { config, log, native, loadRdb, signal } = this.deps;
     if (manifest === null) return false;
     const path = snapshotPath(placeOf(config));
     const began = performance.now();
     native.aof.setLoading(true, sizeOf(path) ?? 0);
     const end = await loadRdb(toPath(path), false, true);
-    if (this.#isCancelled) return false;
+    signal.throwIfAborted();
     native.aof.setLoading(false, 0);
     if (end === null) {
       this.clear();
@@ -200,15 +201,10 @@ export class AofStart {
     if (!this.deps.config.bool('appendonly')) return;
     const store = this.store;
     const format = baseFormatOf(this.deps.config);
-    try {
-      if (this.loaded !== null) store.continueAtStart();
-      else {
-        store.refreshManifest();
-        await store.createAtStart(format, (path) => this.#writeFirstBase(path, format));
-      }
-    } catch (error) {
-      if (this.#isCancelled) return;
-      throw error;
+    if (this.loaded !== null) store.continueAtStart();
+    else {
+      store.refreshManifest();
+      await store.createAtStart(format, (path) => this.#writeFirstBase(path, format));
     }
     this.opened();
     store.deleteHistory();
@@ -224,7 +220,8 @@ export class AofStart {
     this.#firstBase = job;
     const outcome = await new Promise<SnapshotOutcome>((resolve) => job.onEnd(resolve));
     this.#firstBase = null;
-    if (this.#isCancelled) return false;
+    // Unlike an exception, this lets the store delete the temporary file.
+    if (this.deps.signal.aborted) return false;
     native.aof.extendLoading(false);
     // A write in the foreground is never given up, and the server cannot start without the file.
     if (outcome.kind === 'failed' && isGivenUp(outcome.failure)) return rewriteNow(path, format);

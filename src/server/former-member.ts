@@ -13,7 +13,7 @@ import type { Config } from '../config/config.js';
 import { joinPath } from '../config/directory.js';
 import { groupFileName } from '../config/group.js';
 import type { NativeServer } from '../native/addon.js';
-import { OTHER_SHARD, USED_STANDALONE } from '../node/durability.js';
+import { durabilityVariable, OTHER_SHARD, USED_STANDALONE } from '../node/durability.js';
 import { lockPathOf } from '../node/nodes-file.js';
 
 const SUFFIX = '.left';
@@ -29,13 +29,13 @@ function markIncomplete(config: Config, native: NativeServer, log: Log): void {
   const name = config.str('cluster-config-file');
   const path = joinPath(config.directory.path, name);
   if (!existsSync(toPath(`${path}.controller`)) || !existsSync(toPath(path))) return;
-  const advice = `Put "durability ${USED_STANDALONE}" at the end of the "vars" line of ${name} before this node returns to its cluster.`;
+  const advice = `Put "${durabilityVariable(USED_STANDALONE).trim()}" at the end of the "vars" line of ${name} before this node returns to its cluster.`;
   try {
     const text = readTextFile(path);
     const marked = text.replace(/^vars .*/m, (line) =>
-      line.includes(` durability ${OTHER_SHARD}`)
+      line.includes(durabilityVariable(OTHER_SHARD))
         ? line
-        : `${line.replace(/ durability \S+/, '')} durability ${USED_STANDALONE}`,
+        : line.replace(/ durability \S+/, '') + durabilityVariable(USED_STANDALONE),
     );
     if (marked === text || native.cluster.lockFile(lockPathOf(path)) === 'busy') return;
     const failure = replaceTextFile(path, marked, { temporary: `${path}.tmp` });

@@ -2,73 +2,88 @@
 import { ServerError } from '../base/server-error.js';
 import type { ServerContext } from '../handlers/context.js';
 import type { AofSections } from '../persistence/aof-load.js';
-import type { ChosenAof, ChosenFile, DataDirectory } from '../persistence/data-directory.js';
+import type { ChosenAof, DataDirectory } from '../persistence/data-directory.js';
 import { sizeOf } from '../persistence/file-contents.js';
 import { replayJournal, replicationAfter } from '../persistence/journal/replay.js';
 import type { SlotsInFiles } from '../persistence/slots-in-files.js';
 import { newId } from '../replication/history.js';
+import { disownData } from './former-member.js';
+import type { Step } from './steps.js';
 
 interface Parts extends ServerContext {
-  readonly ended: boolean;
+  readonly signal: AbortSignal;
   readonly slots: SlotsInFiles;
 }
 
-/** Locks the AOF first, so that no other server changes the files afterwards. @throws ServerError */
-export function chooseFile({ aof, node }: Parts, directory: DataDirectory): ChosenFile {
-  aof.start.claim();
-  return directory.choose(node?.dataFiles.vouchedFile ?? null);
-}
-
-/** With `sections`, the AOF stays off after the load. @throws ServerError, or any error once the server has ended */
-export async function loadFile(
+/** With `sections`, the AOF stays off after the load. The steps throw ServerError. */
+export function loadSteps(
   server: Parts,
   directory: DataDirectory,
-  chosen: ChosenFile,
+  sections: AofSections | undefined,
+): Step[] {
+  const { aof, journal, native } = server;
+  let hasCrossedSlots = false;
+  return [
+    () => loadNewerFile(server, directory, sections),
+    () => {
+      hasCrossedSlots = native.aof.endStandaloneReplay();
+      if (server.node?.isControlled) directory.damage.warnIfSet();
+    },
+    () => (sections === undefined ? aof.start.open() : undefined),
+    () => {
+      journal.start();
+      if (hasCrossedSlots && sections === undefined) replaceReplayedCommands(server);
+      return journal.needsSave ? saveFirstSnapshot(server) : undefined;
+    },
+    () => {
+      server.node?.loaded();
+      // Not earlier, because a node identifies its copy by the files as they were loaded.
+      journal.finishStart(() => aof.deleteIfObsolete());
+    },
+  ];
+}
+
+/** For a server that starts empty without looking for files. They never wait. */
+export function emptyStartSteps(server: Parts): Step[] {
+  return [
+    () => {
+      if (server.node === null) disownData(server.config, server.native, server.log);
+      server.journal.start();
+      server.node?.loaded();
+    },
+  ];
+}
+
+async function loadNewerFile(
+  server: Parts,
+  directory: DataDirectory,
   sections: AofSections | undefined,
 ): Promise<void> {
-  const { aof, cluster, journal, native } = server;
+  const { aof, cluster, config, log, native, node, signal } = server;
+  // The AOF is locked first, so that no other server changes the files after the choice.
+  aof.start.claim();
+  const chosen = directory.choose(node?.dataFiles.namedFile ?? null);
+  if (node === null) disownData(config, native, log);
   if (cluster?.isNew) native.aof.beginStandaloneReplay();
-  const needsSnapshot = chosen.file !== 'aof' || !(await loadAof(server, chosen, sections));
-  if (needsSnapshot && !server.ended) await loadSnapshot(server, directory);
-  const hasCrossedSlots = !server.ended && native.aof.endStandaloneReplay();
-  if (server.node?.isControlled) directory.damage.warnIfSet();
-  if (!server.ended && sections === undefined) await aof.start.open();
-  if (server.ended) return;
-  journal.start();
-  if (hasCrossedSlots && sections === undefined) replaceReplayedCommands(server);
-  if (journal.needsSave) await saveFirstSnapshot(server);
-  if (server.ended) return;
-  server.node?.loaded();
-  // Not earlier, because a node identifies its copy by the files as they were loaded.
-  journal.finishStart(() => aof.deleteIfObsolete());
-}
-
-/** For a server that starts empty without looking for files. */
-export function finishLoad({ journal, node }: Parts): void {
-  journal.start();
-  node?.loaded();
-}
-
-/** False: the server is still empty, and the snapshot will do. */
-async function loadAof(
-  server: Parts,
-  chosen: ChosenAof,
-  sections: AofSections | undefined,
-): Promise<boolean> {
-  const { aof, cluster, node, rdb, replication } = server;
-  const outcome = await aof.start.load(chosen, node?.host.hasOtherCopy ?? false, sections);
-  if (outcome !== 'loaded' || server.ended) return outcome === 'set-aside';
-  rdb.replayed();
-  if (chosen.equalSnapshot?.position && !node?.isControlled) {
-    cluster?.configureReplica();
-    replication.restoring();
-    replication.restored(chosen.equalSnapshot.position);
+  if (chosen.file === 'aof') {
+    const outcome = await aof.start.load(chosen, node?.host.hasOtherCopy ?? false, sections);
+    signal.throwIfAborted();
+    if (outcome === 'loaded') adoptAof(server, chosen);
+    if (outcome !== 'passed-over') return;
   }
-  return true;
+  await loadSnapshot(server, directory);
+}
+
+function adoptAof({ cluster, node, rdb, replication }: Parts, { equalSnapshot }: ChosenAof): void {
+  rdb.replayed();
+  if (!equalSnapshot?.position || node?.isControlled) return;
+  cluster?.configureReplica();
+  replication.restoring();
+  replication.restored(equalSnapshot.position);
 }
 
 async function loadSnapshot(server: Parts, directory: DataDirectory): Promise<void> {
-  const { aof, cluster, journal, log, native, rdb, replication, slots } = server;
+  const { aof, cluster, journal, log, native, rdb, replication, signal, slots } = server;
   const path = rdb.path.toString('latin1');
   cluster?.configureReplica();
   replication.restoring();
@@ -81,9 +96,7 @@ async function loadSnapshot(server: Parts, directory: DataDirectory): Promise<vo
     slots,
     loader: rdb.loader,
     clear: () => aof.start.clear(),
-    checkRunning: () => {
-      if (server.ended) throw new Error('The server has ended.');
-    },
+    signal,
   });
   const replay = replaying instanceof Promise ? await replaying : replaying;
   journal.isReplaying = false;
@@ -95,8 +108,7 @@ async function loadSnapshot(server: Parts, directory: DataDirectory): Promise<vo
 }
 
 /** Clients get -LOADING meanwhile, because the journal could not keep their writes yet. After a failure it stays paused. */
-async function saveFirstSnapshot(server: Parts): Promise<void> {
-  const { native, rdb } = server;
+async function saveFirstSnapshot({ native, rdb, signal }: Parts): Promise<void> {
   if (!native.cluster.hasKeys()) {
     rdb.save();
     return;
@@ -105,7 +117,8 @@ async function saveFirstSnapshot(server: Parts): Promise<void> {
   if (job === null) return;
   native.aof.extendLoading(true);
   await new Promise((resolve) => job.onEnd(resolve));
-  if (!server.ended) native.aof.extendLoading(false);
+  signal.throwIfAborted();
+  native.aof.extendLoading(false);
 }
 
 /** Only a new node replays them as their server did, so this precedes its claim of slots. @throws ServerError */

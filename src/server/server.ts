@@ -46,18 +46,18 @@ import { Backup } from './backup.js';
 import { startCompression } from './compression.js';
 import type { ServerSetup } from './configure.js';
 import { DatabasePorts } from './database-ports.js';
-import { disownData } from './former-member.js';
 import { seedHashes } from './hash-seed.js';
 import type { ServerHost } from './host.js';
 import { HostLimits } from './host-limits.js';
 import { endAbandonedImportMode } from './import-mode.js';
 import { withLastReplies } from './last-replies.js';
-import { closeListeners, openClusterBus, openListeners } from './listen.js';
-import { chooseFile, finishLoad, loadFile } from './load.js';
+import { closeListeners, type ListenerKind, openClusterBus, openListeners } from './listen.js';
+import { emptyStartSteps, loadSteps } from './load.js';
 import { Loop } from './loop.js';
 import { followConfig, pushIoThreads } from './native-settings.js';
 import { disableJavaScriptOnceOpen } from './open-server.js';
 import { Shutdown } from './shutdown.js';
+import { runSteps, type Step } from './steps.js';
 import { openTier } from './tier.js';
 import { Tls } from './tls.js';
 
@@ -117,6 +117,7 @@ export class Server implements ServerContext {
   readonly #createdAt = monotonicMs();
   readonly #limits: HostLimits;
   readonly #databasePorts = new DatabasePorts(this);
+  readonly #ending = new AbortController();
   #group: Group | null = null;
   #state: 'starting' | 'serving' | 'ended' = 'starting';
   /** Each resolves with the function that stops the service. */
@@ -231,6 +232,11 @@ export class Server implements ServerContext {
     return this.#state === 'ended';
   }
 
+  /** Aborted when the server ends. The steps of a start throw its reason, which start() ignores. */
+  get signal(): AbortSignal {
+    return this.#ending.signal;
+  }
+
   // ------------------------------------------------------------------ lifecycle
 
   /**
@@ -240,7 +246,9 @@ export class Server implements ServerContext {
    */
   async start(options: StartOptions = {}): Promise<boolean> {
     // A load that is interrupted never reports its end, so also wait for the server to stop.
-    const started = this.#listenAndLoad(options).catch((error: Error) => this.#end(error));
+    const started = runSteps(this.#startSteps(options), this.signal).catch((error: Error) =>
+      this.#end(error),
+    );
     await Promise.race([started, this.stopped]);
     if (!this.ended) return true;
     const error = await this.stopped;
@@ -262,54 +270,57 @@ export class Server implements ServerContext {
     return this.ended;
   }
 
-  async #listenAndLoad({
-    ephemeralPort = false,
-    restPort,
-    skipLoad = false,
-    aofSections,
-  }: StartOptions): Promise<void> {
-    // Not with the other settings, because the host applies server-cpulist after the constructor.
-    pushIoThreads(this.native, this.config);
-    const { config, log } = this;
-    if (!skipLoad && releases.size > 0) await Promise.all(releases);
-    if (this.ended) return;
-    this.rdb.lock.acquire();
-    removeAbandonedFiles(config, log);
-    if (config.str('failover-group') !== '') await this.#createGroup(ephemeralPort);
-    // The controller's file may have shared users although the parameter is off.
-    this.users.check();
-    if (config.str('backup-to') !== '') await this.backup.configure();
-    // Starts before the client listeners, because there must be no await between opening those and starting the load.
-    if (this.ended) return;
+  #startSteps({ ephemeralPort = false, restPort, skipLoad = false, aofSections }: StartOptions): Step[] {
+    const { config, log, native } = this;
     const isRestLate = restPort !== undefined && config.int('rest-port') === 0;
-    if (isRestLate)
-      config.assign('rest-port', `${restPort || checkDescriptor(this.native.reactor.reservePort(), 'bind')}`);
-    const httpStarted = this.#startHttpServices(ephemeralPort);
-    if (this.#httpServices.length > (isRestLate ? 1 : 0)) await httpStarted;
-    if (this.ended) return;
-    this.#loop.start();
-    this.#databasePorts.listen({ ephemeralPort, isEmbedded: !this.#host.ownsProcess });
-    const kinds = openListeners(this, ephemeralPort);
-    const { node } = this;
-    if (node !== null) {
-      // Resolving a host name in `bind` takes several event loop iterations, during which no client may see
-      // or save the empty keyspace.
-      this.native.aof.setLoading(true, 0);
-      await openClusterBus(this, node, ephemeralPort);
-      if (!this.ended) this.native.aof.setLoading(false, 0);
-    }
-    if (this.ended) return;
-    this.users.configurationStored();
-    config.logNotApplicable();
-    log.notice('Server initialized');
-    const chosen = skipLoad ? null : chooseFile(this, this.#directory);
-    if (node === null) disownData(config, this.native, log);
-    if (chosen === null) finishLoad(this);
-    else await loadFile(this, this.#directory, chosen, aofSections);
-    if (this.ended) return;
-    // Delete the keys that expired while the server was down, before the first client can turn active expiry off.
-    this.#loop.tick();
-    if (this.ended) return;
+    const isGroupMember = config.str('failover-group') !== '';
+    let httpStarted: Promise<unknown>;
+    let kinds: ListenerKind[];
+    return [
+      // Not with the other settings, because the host applies server-cpulist after the constructor.
+      () => pushIoThreads(native, config),
+      () => (!skipLoad && releases.size > 0 ? Promise.all(releases) : undefined),
+      () => {
+        this.rdb.lock.acquire();
+        removeAbandonedFiles(config, log);
+      },
+      () => (isGroupMember ? this.#createGroup(ephemeralPort) : undefined),
+      // The controller's file may have shared users although the parameter is off.
+      () => this.users.check(),
+      () => (config.str('backup-to') !== '' ? this.backup.configure() : undefined),
+      // Precedes the client listeners, because no step may wait between opening those and starting the load.
+      () => {
+        if (isRestLate)
+          config.assign('rest-port', `${restPort || checkDescriptor(native.reactor.reservePort(), 'bind')}`);
+        httpStarted = this.#startHttpServices(ephemeralPort);
+        return this.#httpServices.length > (isRestLate ? 1 : 0) ? httpStarted : undefined;
+      },
+      () => {
+        this.#loop.start();
+        this.#databasePorts.listen({ ephemeralPort, isEmbedded: !this.#host.ownsProcess });
+        kinds = openListeners(this, ephemeralPort);
+        if (this.node === null) return;
+        // Resolving a host name in `bind` takes several event loop iterations, during which no client may see
+        // or save the empty keyspace.
+        native.aof.setLoading(true, 0);
+        return openClusterBus(this, this.node, ephemeralPort);
+      },
+      () => {
+        if (this.node !== null) native.aof.setLoading(false, 0);
+        this.users.configurationStored();
+        config.logNotApplicable();
+        log.notice('Server initialized');
+      },
+      ...(skipLoad ? emptyStartSteps(this) : loadSteps(this, this.#directory, aofSections)),
+      // Delete the keys that expired while the server was down, before the first client can turn active expiry off.
+      () => this.#loop.tick(),
+      () => this.#beginServing(kinds),
+      () => (isRestLate ? httpStarted : undefined),
+    ];
+  }
+
+  #beginServing(kinds: readonly ListenerKind[]): void {
+    const { config, log } = this;
     this.#state = 'serving';
     this.backup.tick();
     for (const kind of kinds) log.notice(`Ready to accept connections ${kind}`);
@@ -319,7 +330,6 @@ export class Server implements ServerContext {
         `WARNING: You specified a maxmemory value of ${maxmemory} bytes, less than 1MB. Is a unit missing?`,
       );
     }
-    if (isRestLate) await httpStarted;
   }
 
   #startHttpServices(ephemeralPort: boolean): Promise<unknown> {
@@ -350,6 +360,7 @@ export class Server implements ServerContext {
   #end(error: Error | null): void {
     if (this.ended) return;
     this.#state = 'ended';
+    this.#ending.abort();
     const released: Promise<void> = this.#release().then(() => void releases.delete(released));
     releases.add(released);
     this.#resolveStopped(released.then(() => error));
@@ -530,6 +541,7 @@ export class Server implements ServerContext {
       config,
       log,
       native,
+      signal: this.signal,
       directory: this.#directory,
       saving: () => this.rdb.saving,
       isDurable: () => this.#isDurable,
@@ -669,7 +681,7 @@ export class Server implements ServerContext {
 
   async #createGroup(ephemeralPort: boolean): Promise<void> {
     const { Group } = await import('../group/group.js');
-    if (this.ended) return;
+    this.signal.throwIfAborted();
     const { acl, boundary, config, log, native, aof, rdb, replication } = this;
     if (!ephemeralPort) deriveGroupTls(config);
     const tls = () => this.tls.peer;

@@ -119,7 +119,7 @@ describe.skipIf(binary === undefined)('the cluster bus among Valkeys', () => {
     );
     const subscriber = await a.server.connect();
     await subscriber.send('SUBSCRIBE', 'news');
-    node.order((bus) => bus.publish(Buffer.from('news'), Buffer.from('sun'), false));
+    node.order((bus) => bus.publish('news', 'sun', false));
     await until(
       'the message went out, and was taken',
       () => a.client.send('CLUSTER', 'INFO').then(String),

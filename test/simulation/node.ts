@@ -170,10 +170,9 @@ export class SimNode {
 
   /** Publishes messages of this size. Each channel names the sender and has a serial number. */
   publish(count: number, bytes: number): void {
-    const message = Buffer.alloc(bytes);
+    const message = '\0'.repeat(bytes);
     this.turn((bus) => {
-      for (let i = 0; i < count; i++)
-        bus.publish(Buffer.from(`${this.number} ${this.#published++}`), message, false);
+      for (let i = 0; i < count; i++) bus.publish(`${this.number} ${this.#published++}`, message, false);
     });
   }
 

@@ -88,7 +88,7 @@ describe('the simulator finds', () => {
     const received = () => b!.bus!.stats.received[4];
     for (const [before, busy] of [a!, b!].entries()) {
       busy.charge(200);
-      a!.turn((bus) => bus.publish(Buffer.from('c'), Buffer.from('1'), false));
+      a!.turn((bus) => bus.publish('c', '1', false));
       simulation.run(190);
       expect(received()).toBe(before);
       simulation.run(100);
@@ -110,7 +110,7 @@ describe('the simulator finds', () => {
     simulation.network.cut(a!, b!);
     const before = b!.bus!.stats.bytesReceived;
     a!.turn((bus) => {
-      for (const text of ['1', '2', '3']) bus.publish(Buffer.from('c'), Buffer.from(text), false);
+      for (const text of ['1', '2', '3']) bus.publish('c', text, false);
     });
     const received = () => b!.bus!.stats.received[4];
     simulation.run(500);

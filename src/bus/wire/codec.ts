@@ -290,12 +290,20 @@ export function lightHeader(target: Buffer, type: number, length: number): void 
 }
 
 /** The body of PUBLISH and PUBLISHSHARD, which follows a full or a light header. */
-export function publishBody(channel: Uint8Array, message: Uint8Array): Buffer {
-  const bytes = Buffer.allocUnsafe(8 + channel.length + message.length);
-  bytes.writeUInt32BE(channel.length, 0);
-  bytes.writeUInt32BE(message.length, 4);
-  bytes.set(channel, 8);
-  bytes.set(message, 8 + channel.length);
+/** A whole light message, in a buffer from `allocate`. The strings are latin1 bytes. */
+export function lightPublish(
+  type: number,
+  channel: string,
+  message: string,
+  allocate: (length: number) => Buffer,
+): Buffer {
+  const channelAt = LIGHT_HEADER + 8;
+  const bytes = allocate(channelAt + channel.length + message.length);
+  lightHeader(bytes, type, bytes.length);
+  bytes.writeUInt32BE(channel.length, LIGHT_HEADER);
+  bytes.writeUInt32BE(message.length, LIGHT_HEADER + 4);
+  bytes.write(channel, channelAt, 'latin1');
+  bytes.write(message, channelAt + channel.length, 'latin1');
   return bytes;
 }
 

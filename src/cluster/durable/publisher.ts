@@ -3,8 +3,7 @@
  * They are sent in batches, and each batch to a few nodes in each turn of the event loop.
  */
 
-import { lightMessage } from '../../bus/frames.js';
-import { publishBody } from '../../bus/wire/codec.js';
+import { lightPublish } from '../../bus/wire/codec.js';
 import type { BusStats } from '../../bus/wire/stats.js';
 import { Flag, MessageType } from '../../bus/wire/wire.js';
 import type { BusWorld } from '../gossip/world.js';
@@ -55,10 +54,10 @@ export class Publisher {
   ) {}
 
   /** To all nodes, or to those of our shard. */
-  publish(channel: Uint8Array, message: Uint8Array, sharded: boolean): void {
+  publish(channel: string, message: string, sharded: boolean): void {
     const { table, myself } = this.view;
     const type = sharded ? MessageType.publishshard : MessageType.publish;
-    const bytes = lightMessage(type, publishBody(channel, message));
+    const bytes = lightPublish(type, channel, message, Buffer.allocUnsafe);
     for (const node of table.shards.get(myself.shardId) ?? []) this.#send(node, type, bytes, 1);
     if (!sharded) this.#waiting.push(bytes);
   }

@@ -8,6 +8,7 @@ import type { ControllerSettings, ControllerWorld, DataPlane } from '../../contr
 import { durableStatus } from '../../controller/status.js';
 import { describeNotice, type Terms } from '../../controller/texts.js';
 import type { LoadedData } from '../../node/data-files.js';
+import { type Durability, durabilityVariable } from '../../node/durability.js';
 import { controllerSettings } from '../../node/settings.js';
 import type { ClusterStatus } from '../../replication/durable-replication.js';
 import type { PrimaryNode } from '../../replication/replica-types.js';
@@ -209,7 +210,7 @@ export class ControllerTopology implements Topology {
     }
   }
 
-  publish(channel: Uint8Array, message: Uint8Array, sharded: boolean): void {
+  publish(channel: string, message: string, sharded: boolean): void {
     this.links.publisher.publish(channel, message, sharded);
   }
 
@@ -221,11 +222,10 @@ export class ControllerTopology implements Topology {
     this.links.kill(node, direction);
   }
 
-  nodesConfBytes(durability: string | null): Buffer {
-    const recorded = durability === null ? '' : ` durability ${durability}`;
+  nodesConfBytes(durability: Durability | null): Buffer {
     const { cluster, epoch } = this.node.store.state.header;
     return this.#nodesConf.write(
-      `vars currentEpoch ${epoch} lastVoteEpoch 0${recorded} controller ${cluster}`,
+      `vars currentEpoch ${epoch} lastVoteEpoch 0${durabilityVariable(durability)} controller ${cluster}`,
     );
   }
 }

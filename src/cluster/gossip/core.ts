@@ -10,7 +10,7 @@ import { acceptable } from '../../base/announced.js';
 import type { Slots } from '../../base/slots.js';
 import type { BusStats } from '../../bus/wire/stats.js';
 import { Flag } from '../../bus/wire/wire.js';
-import { whenIncomplete } from '../../node/durability.js';
+import { type Durability, whenIncomplete } from '../../node/durability.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { ClusterNode, Link } from '../view/node.js';
 import type { NodeTable } from '../view/node-table.js';
@@ -349,12 +349,12 @@ export class ClusterBus {
    * The current text of nodes.conf. `durability` is written as the variable of that name (node/durability.ts).
    * While recovering, it must not say that the files are complete.
    */
-  nodesConf(durability: string | null = null): string {
+  nodesConf(durability: Durability | null = null): string {
     return this.nodesConfBytes(durability).toString('latin1');
   }
 
   /** Like nodesConf(), but with `extra` variables. The bytes are valid until the next call of either method. */
-  nodesConfBytes(durability: string | null, extra: ExtraVars = []): Buffer {
+  nodesConfBytes(durability: Durability | null, extra: ExtraVars = []): Buffer {
     const { recovering, hasLoadedAof } = this.#context;
     const recorded = recovering ? whenIncomplete(hasLoadedAof ? durability : null) : durability;
     return this.#nodesConf.write(varsLine(this.#context, recorded, extra));
@@ -518,7 +518,7 @@ export class ClusterBus {
   // ------------------------------------------------------------------ pub/sub and module messages
 
   /** PUBLISH to all nodes, SPUBLISH to those of our shard. */
-  publish(channel: Uint8Array, message: Uint8Array, sharded: boolean): void {
+  publish(channel: string, message: string, sharded: boolean): void {
     this.#sender.publish(channel, message, sharded);
   }
 

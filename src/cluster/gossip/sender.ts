@@ -1,6 +1,6 @@
 /** Builds and sends messages, and counts sent and received traffic. */
 
-import { lightHeader, moduleBody, publishBody, updateBody } from '../../bus/wire/codec.js';
+import { lightHeader, lightPublish, moduleBody, updateBody } from '../../bus/wire/codec.js';
 import { type EncodedExtensions, ExtensionCache, encodeExtensions } from '../../bus/wire/extensions.js';
 import { BusStats } from '../../bus/wire/stats.js';
 import {
@@ -297,11 +297,10 @@ export class Sender {
   }
 
   /** To all nodes, or to those of our shard. */
-  publish(channel: Uint8Array, message: Uint8Array, sharded: boolean): void {
+  publish(channel: string, message: string, sharded: boolean): void {
     const { table, myself, world } = this.context;
     const type = sharded ? MessageType.publishshard : MessageType.publish;
-    const body = publishBody(channel, message);
-    const light = this.#light(type, body);
+    const light = lightPublish(type, channel, message, (length) => world.allocate(length));
     let full: Buffer | undefined;
     for (const node of sharded ? (table.shards.get(myself.shardId) ?? []) : table.nodes) {
       if (node.is(Flag.myself | Flag.handshake)) continue;
@@ -311,7 +310,7 @@ export class Sender {
         continue;
       }
       const isLight = node.is(Flag.lightPublish);
-      if (!isLight) full ??= this.#full(type, body);
+      if (!isLight) full ??= this.#full(type, light.subarray(LIGHT_HEADER));
       const bytes = isLight ? light : full!;
       this.stats.countSent(type, bytes.length);
       world.sendPublished(link, bytes);

@@ -3,6 +3,7 @@
 import type { BusStats } from '../../bus/wire/stats.js';
 import { Flag } from '../../bus/wire/wire.js';
 import type { LoadedData } from '../../node/data-files.js';
+import type { Durability } from '../../node/durability.js';
 import type { ClusterStatus } from '../../replication/durable-replication.js';
 import type { PrimaryNode } from '../../replication/replica-types.js';
 import type { MigrationBus, Turns } from '../migration/world.js';
@@ -117,7 +118,7 @@ export class GossipTopology implements Topology {
     this.bus.settle();
   }
 
-  publish(channel: Uint8Array, message: Uint8Array, sharded: boolean): void {
+  publish(channel: string, message: string, sharded: boolean): void {
     this.bus.publish(channel, message, sharded);
   }
 
@@ -127,7 +128,7 @@ export class GossipTopology implements Topology {
     this.bus.killLinks(node, direction);
   }
 
-  nodesConfBytes(durability: string | null): Buffer {
+  nodesConfBytes(durability: Durability | null): Buffer {
     return this.bus.nodesConfBytes(durability, this.vars);
   }
 }

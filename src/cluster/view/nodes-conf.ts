@@ -21,6 +21,7 @@ import {
 import { isNodeId } from '../../base/node-id.js';
 import { type DatabaseLayout, NO_WHOLE_DATABASE } from '../../base/whole-databases.js';
 import { Flag } from '../../bus/wire/wire.js';
+import { type Durability, parseDurability } from '../../node/durability.js';
 import type { ClusterView } from './cluster-view.js';
 import { ClusterNode, flagNames, unixTime } from './node.js';
 import type { NodeTable } from './node-table.js';
@@ -68,7 +69,7 @@ export interface SavedCluster {
    * lists belongs to this node.
    */
   readonly doubtful: readonly number[];
-  readonly durability?: string;
+  readonly durability?: Durability;
   readonly history?: SavedHistory;
   /** See BusContext.recoveryOffset. */
   readonly recoveryOffset?: number;
@@ -215,7 +216,7 @@ class Parser {
   #history: SavedHistory | null = null;
   #recoveryOffset: number | null = null;
   readonly #doubtful: number[] = [];
-  #durability: string | null = null;
+  #durability: Durability | null = null;
   #hasBusPassword = false;
   #databases: number | null = null;
   #firstWhole = NO_WHOLE_DATABASE;
@@ -260,7 +261,7 @@ class Parser {
       if (name === 'currentepoch') this.#currentEpoch = natural(fields[i + 1]!);
       else if (name === 'lastvoteepoch') this.#lastVoteEpoch = natural(fields[i + 1]!);
       else if (name === 'doubtfulslots') this.#doubts(fields[i + 1]!);
-      else if (name === 'durability') this.#durability = fields[i + 1]!;
+      else if (name === 'durability') this.#durability = parseDurability(fields[i + 1]!);
       else if (name === 'historystart') this.#amendHistory({ start: natural(fields[i + 1]!) });
       else if (name === 'unsyncednodes') this.#amendHistory({ unsynced: fields[i + 1]!.split(',') });
       else if (name === 'historyinaof') this.#amendHistory({ isInAof: natural(fields[i + 1]!) !== 0 });

@@ -21,8 +21,8 @@ export interface ReplayDependencies {
   readonly slots: SlotsInFiles;
   /** Deletes everything that the files restore. */
   readonly clear: () => void;
-  /** Throws if the server has ended. */
-  readonly checkRunning: () => void;
+  /** Aborted when the server ends. */
+  readonly signal: AbortSignal;
 }
 
 export type Replay =
@@ -63,11 +63,11 @@ async function replayOrReject(
   let replay: Replay;
   try {
     const chain = await findChain(snapshot, position);
-    deps.checkRunning();
+    deps.signal.throwIfAborted();
     if (chain.links.length > 0) await replayChain(snapshot, position, chain.links, deps);
     replay = { kind: 'found', chain };
   } catch (error) {
-    deps.checkRunning();
+    deps.signal.throwIfAborted();
     if (!(error instanceof Rejection) && !/^E[A-Z]+$/.test(errorCode(error) ?? '')) throw error;
     const reason =
       error instanceof Rejection ? error.message : `A segment cannot be read: ${strerror(error)}`;
@@ -94,7 +94,7 @@ async function replayChain(
   native.aof.setLoading(true, bytes);
   slots.loadBegins();
   await loader.restore({ isContinued: true });
-  deps.checkRunning();
+  deps.signal.throwIfAborted();
   // Only a server without save points can start beside the one that owns the files.
   if (positionOfSnapshot(snapshot) !== position) throw new Rejection('Another server has saved meanwhile.');
   const began = performance.now();
@@ -111,7 +111,7 @@ async function replaySegment(
   snapshot: string,
   { id, begin, findings }: Link,
   memory: { atLimit: number },
-  { native, checkRunning }: ReplayDependencies,
+  { native, signal }: ReplayDependencies,
 ): Promise<number> {
   const name = segmentName(snapshot, id);
   const fd = openForCore(toPath(segmentPath(snapshot, id)), constants.O_RDONLY);
@@ -124,6 +124,6 @@ async function replaySegment(
     memory.atLimit ||= memoryAtLimit;
     if (memoryAtLimit > memory.atLimit + MARGIN_BYTES) throw new Rejection('Its data do not fit in memory.');
     await nextIteration();
-    checkRunning();
+    signal.throwIfAborted();
   }
 }

@@ -96,7 +96,7 @@ test('what a removed node publishes, although it has not heard of its removal', 
   const { simulation, primary, replica } = cluster(1, 1);
   const publish = (text: string) => {
     const { server } = replica;
-    server.deliver(() => server.plane.topology.publish(Buffer.from('channel'), Buffer.from(text), false));
+    server.deliver(() => server.plane.topology.publish('channel', text, false));
     simulation.run(300);
   };
   publish('before');

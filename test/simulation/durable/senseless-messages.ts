@@ -1,8 +1,10 @@
 /** A busy cluster in which some messages are changed on their way, so that they are well-formed but make no sense. */
-import { decodeFrame, lightMessage } from '../../../src/bus/frames.js';
+
+import { decodeFrame } from '../../../src/bus/frames.js';
 import { moduleBody } from '../../../src/bus/wire/codec.js';
 import { KVASIR_MODULE, KvasirEvent, MessageType } from '../../../src/bus/wire/wire.js';
 import type { Envelope } from '../../../src/controller/node/messages.js';
+import { lightMessage } from '../../support/bus-messages.js';
 import type { Random } from '../random.js';
 import type { Host } from './host.js';
 import { Simulation } from './simulation.js';

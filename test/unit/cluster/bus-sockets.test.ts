@@ -1,4 +1,5 @@
 /** BusSockets on the core's sockets. */
+
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
@@ -7,11 +8,11 @@ import { ErrorBoundary } from '../../../src/base/error-boundary.js';
 import { Log } from '../../../src/base/log.js';
 import { NO_PASSWORD } from '../../../src/bus/bus-password.js';
 import { BusSockets } from '../../../src/bus/bus-sockets.js';
-import { lightMessage } from '../../../src/bus/frames.js';
 import { MessageType } from '../../../src/bus/wire/wire.js';
 import { newLink } from '../../../src/cluster/view/node.js';
 import { Config } from '../../../src/config/config.js';
 import { openAddon } from '../../../src/native/addon.js';
+import { lightMessage } from '../../support/bus-messages.js';
 import { freePort } from '../../support/kvasir.js';
 
 vi.mock('node:dns', async (original) => {

@@ -7,7 +7,6 @@ import {
   type Header,
   lightHeader,
   moduleBody,
-  publishBody,
   updateBody,
   writeCounts,
   writeHeader,
@@ -26,6 +25,7 @@ import {
 } from '../../../src/bus/wire/wire.js';
 import { ranges, SlotSet, slotsOf } from '../../../src/cluster/view/slot-set.js';
 import { Random } from '../../simulation/random.js';
+import { publishBody } from '../../support/bus-messages.js';
 
 const A = 'a'.repeat(40);
 const B = 'b1'.repeat(20);

@@ -1,9 +1,14 @@
 /** What a node says about its files and its offset. After a restart, that decides whose data the shard keeps. */
 import { describe, expect, test } from 'vitest';
 import { DataFiles } from '../../../src/node/data-files.js';
-import { OTHER_SHARD, USED_STANDALONE } from '../../../src/node/durability.js';
+import { durabilityVariable, parseDurability } from '../../../src/node/durability.js';
 
 const SYNCED = 'aof-synced';
+const OTHER_SHARD = 'other-shard';
+const USED_STANDALONE = 'used-standalone';
+
+/** The word that nodes.conf would get. */
+const recorded = (files) => durabilityVariable(files.durability).split(' ')[2] ?? null;
 
 /** By default a restarted replica under the controller, which has loaded keys from an AOF that ends at offset 50. */
 function server(saved: string | null = SYNCED, settings: Record<string, unknown> = {}) {
@@ -63,7 +68,7 @@ function server(saved: string | null = SYNCED, settings: Record<string, unknown>
     isStoreFailing: () => state.isStoreFailing,
     isRestored: () => true,
   };
-  const files = new DataFiles(dependencies as never, saved);
+  const files = new DataFiles(dependencies as never, parseDurability(saved ?? ''));
   const configure = (name: string, value: unknown) => {
     values[name] = value;
     for (const listener of listeners) listener([name]);
@@ -76,6 +81,25 @@ function server(saved: string | null = SYNCED, settings: Record<string, unknown>
   return { state, files, configure, synchronize };
 }
 
+test.each([
+  SYNCED,
+  'aof-recent',
+  'aof-written:a-boot',
+  'clean-shutdown',
+  'clean-shutdown-empty',
+  'clean-shutdown-aof',
+  'clean-shutdown-aof-empty',
+  OTHER_SHARD,
+  USED_STANDALONE,
+])('%s is saved as it was read', (word) => {
+  expect(recorded(server(word).files)).toBe(word);
+});
+
+test('an unknown word says nothing about the files', () => {
+  const { files } = server('clean-shutdown-later');
+  expect([recorded(files), files.verdict]).toEqual([null, 'incomplete']);
+});
+
 describe('under the controller', () => {
   test.each([
     [SYNCED, null],
@@ -86,17 +110,17 @@ describe('under the controller', () => {
     state.isStoreFailing = true;
     for (let saves = 0; saves < 2; saves++) {
       files.update();
-      expect(files.durability).toBe(meanwhile);
+      expect(recorded(files)).toBe(meanwhile);
       files.saved();
     }
     files.update();
     expect(files.isSavePending).toBe(false);
     state.isStoreFailing = false;
     synchronize(70);
-    expect([files.isSavePending, files.durability]).toEqual([true, SYNCED]);
+    expect([files.isSavePending, recorded(files)]).toEqual([true, SYNCED]);
     files.saved();
     state.isStoreFailing = true;
-    expect(files.durability).toBeNull();
+    expect(recorded(files)).toBeNull();
   });
 
   test('an empty AOF is a complete copy, and a missing one is not', () => {
@@ -124,7 +148,7 @@ describe('under the controller', () => {
     const { state, files } = server();
     state.aof.stats.writeOk = false;
     files.trustDuring(() => files.shutDown() === undefined);
-    expect(files.durability).toBe('aof-recent');
+    expect(recorded(files)).toBe('aof-recent');
   });
 });
 
@@ -215,31 +239,31 @@ describe('nodes.conf', () => {
     const { state, files } = server();
     state.aof.hasBase = false;
     files.update();
-    expect(files.durability).toBeNull();
+    expect(recorded(files)).toBeNull();
   });
 
   test('vouches for no files in a directory that the server has left', () => {
     const { files, configure } = server();
     configure('dir', '/b');
-    expect(files.durability).toBeNull();
+    expect(recorded(files)).toBeNull();
     files.nodesConfMoved();
-    expect(files.durability).toBe(SYNCED);
+    expect(recorded(files)).toBe(SYNCED);
   });
 
   test("marks another shard's files until they are replaced, also at a shutdown", () => {
     const stopped = server().files;
     stopped.shardChanged();
     stopped.shutDown();
-    expect(stopped.durability).toBe(OTHER_SHARD);
+    expect(recorded(stopped)).toBe(OTHER_SHARD);
     const { state, files, synchronize } = server();
     files.shardChanged();
     state.rdb.predatesSync = true;
     state.aof.hasBase = false;
     synchronize(10);
-    expect(files.durability).toBe(OTHER_SHARD);
+    expect(recorded(files)).toBe(OTHER_SHARD);
     state.aof.hasBase = true;
     files.update();
-    expect(files.durability).toBe(SYNCED);
+    expect(recorded(files)).toBe(SYNCED);
   });
 
   test('marks an RDB file with a higher offset than a diskless sync has brought', () => {
@@ -249,7 +273,7 @@ describe('nodes.conf', () => {
     files.discardsData('shared');
     state.rdb.predatesSync = true;
     synchronize(10);
-    expect(files.durability).toBe(OTHER_SHARD);
+    expect(recorded(files)).toBe(OTHER_SHARD);
   });
 
   test.each([
@@ -265,10 +289,10 @@ describe('nodes.conf', () => {
     state.rdb.predatesSync = true;
     state.replication.history.id = id;
     synchronize(200);
-    expect(files.durability).toBe(durability);
+    expect(recorded(files)).toBe(durability);
     state.rdb.predatesSync = false;
     files.update();
-    expect(files.durability).toBeNull();
+    expect(recorded(files)).toBeNull();
   });
 
   test.each<[string, boolean, (one: ReturnType<typeof server>) => unknown, string | null]>([
@@ -290,9 +314,9 @@ describe('nodes.conf', () => {
     one.state.aof.hasBase = appendonly;
     before(one);
     one.files.shutDown();
-    expect(one.files.durability).toBe(durability);
+    expect(recorded(one.files)).toBe(durability);
     // A timer may fire before the process ends.
     one.files.update();
-    expect(one.files.durability).toBe(durability);
+    expect(recorded(one.files)).toBe(durability);
   });
 });

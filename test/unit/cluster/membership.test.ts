@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { publishBody } from '../../../src/bus/wire/codec.js';
 import { decodeExtensions } from '../../../src/bus/wire/extensions.js';
 import { Flag, FULL_HEADER, GOSSIP_ENTRY, MessageFlag, MessageType } from '../../../src/bus/wire/wire.js';
+import { publishBody } from '../../support/bus-messages.js';
 import { Harness, id, saved, slotRange, TIMEOUT } from './harness.js';
 
 const HALVES = [
@@ -525,7 +525,7 @@ describe('pub/sub and module messages', () => {
     const harness = Harness.up('a', THIRDS);
     harness.receive('c', MessageType.pong, { flags: Flag.primary });
     harness.forget();
-    harness.bus.publish(Buffer.from('news'), Buffer.from('rain'), false);
+    harness.bus.publish('news', 'rain', false);
     expect(harness.lastTo('b', 'publish').header).toBeNull();
     expect(harness.lastTo('c', 'publish').header!.sender).toBe(id('a'));
     // A new link has had no PONG yet.
@@ -540,7 +540,7 @@ describe('pub/sub and module messages', () => {
       { name: 'b', of: 'a' },
       { name: 'c', slots: [8001, 16383], epoch: 2 },
     ]);
-    harness.bus.publish(Buffer.from('news'), Buffer.from('rain'), true);
+    harness.bus.publish('news', 'rain', true);
     expect(harness.sentTo('b')).toEqual(['publishshard']);
     expect(harness.sentTo('c')).toEqual([]);
   });
@@ -550,7 +550,7 @@ describe('pub/sub and module messages', () => {
     const other = new Harness(saved('b', HALVES));
     other.connectAll();
     other.forget();
-    for (const sharded of [false, true]) other.bus.publish(Buffer.from('c'), Buffer.from('m'), sharded);
+    for (const sharded of [false, true]) other.bus.publish('c', 'm', sharded);
     other.bus.sendModule(null, 7n, 3, Buffer.from('p'));
     const { in: inbound } = harness.links.get('b')!;
     for (const { message } of other.sent) harness.bus.received(inbound, message.bytes);
@@ -613,7 +613,7 @@ describe('DEBUG', () => {
 describe('statistics', () => {
   test('count messages and bytes by type and direction', () => {
     const harness = Harness.up('a', HALVES);
-    harness.bus.publish(Buffer.from('ab'), Buffer.from('cde'), false);
+    harness.bus.publish('ab', 'cde', false);
     const { stats } = harness.bus;
     expect(stats.sent[MessageType.publish]).toBe(1);
     expect(stats.pubsubBytesSent).toBe(16 + 8 + 5);

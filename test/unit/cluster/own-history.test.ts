@@ -1,7 +1,9 @@
 /** Which replica's offset a restarted primary compares with that of its files. */
+
 import { expect, test } from 'vitest';
 import { KvasirEvent, MessageType } from '../../../src/bus/wire/wire.js';
 import { parseNodesConf, type SavedHistory } from '../../../src/cluster/view/nodes-conf.js';
+import { parseDurability } from '../../../src/node/durability.js';
 import { Harness, id, type Member, saved } from './harness.js';
 
 const SHARD: Member[] = [
@@ -11,8 +13,8 @@ const SHARD: Member[] = [
 ];
 const AFTER_FAILOVER: SavedHistory = { start: 100, unsynced: [id('b')], isInAof: false };
 
-function savedHistory({ bus }: Harness, durability: string | null = null): SavedHistory | undefined {
-  const parsed = parseNodesConf(bus.nodesConf(durability), false);
+function savedHistory({ bus }: Harness, durability = ''): SavedHistory | undefined {
+  const parsed = parseNodesConf(bus.nodesConf(parseDurability(durability)), false);
   if (!parsed.ok) throw new Error(parsed.reason);
   return parsed.saved.history;
 }

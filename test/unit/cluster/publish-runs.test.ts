@@ -1,8 +1,10 @@
 /** The fast path for pub/sub messages has the same effects as the general one. */
+
 import { expect, test } from 'vitest';
-import { lightHeader, publishBody } from '../../../src/bus/wire/codec.js';
+import { lightHeader } from '../../../src/bus/wire/codec.js';
 import { Framer } from '../../../src/bus/wire/framer.js';
 import { LIGHT_HEADER, MessageType } from '../../../src/bus/wire/wire.js';
+import { publishBody } from '../../support/bus-messages.js';
 import { Harness } from './harness.js';
 
 function light(type: number, channel: string, message: string) {

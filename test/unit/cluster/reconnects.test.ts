@@ -1,10 +1,12 @@
 /** The messages that a node sends, and the state that it keeps, after lost links and restarts. */
+
 import { expect, test } from 'vitest';
 import { NOTHING_ANNOUNCED } from '../../../src/base/announced.js';
-import { lightHeader, publishBody, writeCounts } from '../../../src/bus/wire/codec.js';
+import { lightHeader, writeCounts } from '../../../src/bus/wire/codec.js';
 import { Field, Flag, FULL_HEADER, LIGHT_HEADER, MessageType } from '../../../src/bus/wire/wire.js';
 import type { Link } from '../../../src/cluster/view/node.js';
 import { parseNodesConf } from '../../../src/cluster/view/nodes-conf.js';
+import { publishBody } from '../../support/bus-messages.js';
 import { Harness, id, TIMEOUT } from './harness.js';
 
 const THIRDS = [

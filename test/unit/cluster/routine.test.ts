@@ -125,7 +125,7 @@ test('a ping that reuses the last header equals a new one after each change', ()
   for (const change of changes) {
     change();
     harness.receiveInbound('b', MessageType.ping, { flags: Flag.primary });
-    bus.publish(Buffer.from('with a'), Buffer.from('full header'), false);
+    bus.publish('with a', 'full header', false);
     const header = harness.lastTo('b', 'publish').header!;
     expect(harness.lastTo('b', 'pong').header, `${change}`).toEqual({
       ...header,

@@ -26,7 +26,7 @@ test.each([
   const stats = new BusStats();
   const publisher = new Publisher(world, { table, myself } as ClusterView, stats, () => Buffer.alloc(0));
   for (; state.now < 2000; state.now += 100) {
-    publisher.publish(Buffer.from('channel'), Buffer.from('message'), false);
+    publisher.publish('channel', 'message', false);
     publisher.proceed();
     publisher.tick(0, 1000);
   }
