@@ -10,16 +10,13 @@ import { cliffsBench } from './cliffs/main.js';
 import { THRESHOLDS } from './cliffs/thresholds.js';
 import { clusterBench } from './cluster.js';
 import { compressionBench } from './compression/main.js';
-import { consoleBench } from './console.js';
 import { costsBench } from './costs/main.js';
 import { sweepBench } from './costs/sweep.js';
 import { databasePortsBench } from './database-ports/main.js';
 import { deletionBench } from './deletion.js';
-import { durableBench } from './durable.js';
 import { embeddedBench } from './embedded/main.js';
 import { ROWS as EMBEDDED_ROWS } from './embedded/rows.js';
 import { featuresBench } from './features/main.js';
-import { fieldEventsBench } from './field-events.js';
 import { failoverBench } from './group/failover.js';
 import { groupBench } from './group/main.js';
 import { jsonBench } from './json.js';
@@ -106,11 +103,6 @@ export const MODES = {
     run: processesBench,
     seconds: (s) => s.rounds * (230 + 3 * s.nodes),
   },
-  durable: {
-    measures: "durable-replication beside asynchronous replication and Valkey's WAIT",
-    run: durableBench,
-    seconds: (s) => 20 + s.rounds * 6 * (s.seconds + s.warmup),
-  },
   group: {
     measures: 'faults, GET and SET of a group beside Valkey with Sentinel and etcd; needs root',
     run: groupBench,
@@ -125,11 +117,6 @@ export const MODES = {
     measures: 'TLS, new connections, ACL rules and functions',
     run: (s) => accessBench(s, requireBenchmark(s)),
     seconds: (s) => 5 + s.rounds * (12 + 16 * wholeSeconds(s.seconds)),
-  },
-  console: {
-    measures: 'the cost of an open console and of scrapes, with --saved-keys keys',
-    run: consoleBench,
-    seconds: (s) => 55 + s.rounds * 81,
   },
   rest: {
     measures: 'rest-port beside a plain node:http server',
@@ -164,15 +151,6 @@ export const MODES = {
     run: startBench,
     seconds: (s) => 1 + s.rounds * 4 * (0.1 + s.seconds),
   },
-  'field-events': {
-    measures: "the events that name a hash's fields beside Redis, with a tenth of --keys",
-    run(settings, flags) {
-      const redis = secondPeer(flags['redis-server']);
-      if (redis === null) throw new Error('--field-events needs a Redis server');
-      return fieldEventsBench(settings, redis);
-    },
-    seconds: (s) => s.rounds * (5 + s.keys / 60_000),
-  },
   deletion: {
     measures: 'kvasir cli --delete beside valkey-cli --scan with xargs',
     run: deletionBench,
@@ -204,7 +182,7 @@ export const MODES = {
     seconds: (s) => 20 + s.rounds * 2 * TYPE_WORKLOADS.length * (s.seconds + s.warmup),
   },
   search: {
-    measures: 'search, on up to --keys vectors or documents; --only fashion-mnist,generated,documents',
+    measures: 'search, on up to --keys vectors; --only fashion-mnist,generated',
     run: (s, flags) => searchBench(s, () => secondPeer(flags['redis-server'])),
     seconds: (s) => s.rounds * 30 + 0.005 * s.keys + 0.008 * Math.min(s.keys, 60_000),
   },

@@ -2,18 +2,19 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';
-import { delimiter, dirname } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { VALKEY_PEER } from '../../../scripts/peers.js';
 import { findOrInstallImageNode } from './image-node.js';
-import { inputsOfRuns } from './inputs.js';
-import { maxLoadBefore, measureRemaining, PUBLISHED_RUNS } from './runs.js';
+import { maxLoadBefore, measureRemaining, PUBLISHED_RUNS, PUBLISHED_SCRIPTS } from './runs.js';
 
 const WINDOW_MS = 3000;
 const MAX_BUSY_CORES = 0.1;
 
 const git = (...args: string[]): string => execFileSync('git', args, { encoding: 'utf8' }).trimEnd();
-const succeeds = (node: string, ...args: string[]): boolean =>
-  spawnSync(node, args, { stdio: 'inherit' }).status === 0;
+const succeeds = (program: string, ...args: string[]): boolean =>
+  spawnSync(program, args, { stdio: 'inherit' }).status === 0;
 const busyMs = (): number =>
   cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
 
@@ -28,7 +29,9 @@ async function waitUntilIdle(maxLoad: number): Promise<void> {
 }
 
 async function main(): Promise<void> {
-  const inputsOf = inputsOfRuns(process.argv.slice(2));
+  const { values: sets = [] } = parseArgs({ options: { values: { type: 'string', multiple: true } } }).values;
+  if (sets.length === 0 || !sets.every((path) => existsSync(path)))
+    throw new Error('Name each set of values to compress with --values PATH. The path must exist.');
   // Otherwise --features would leave out Multipath TCP, and count as done.
   if (spawnSync('unshare', ['--net', 'sh', '-c', 'ip link && nft list ruleset']).status !== 0)
     throw new Error('The published set needs root, iproute2 and nftables.');
@@ -40,12 +43,14 @@ async function main(): Promise<void> {
   if (!succeeds(process.execPath, 'scripts/build.mjs')) throw new Error('The build has failed.');
   mkdirSync('.cache/bench', { recursive: true });
   const node = findOrInstallImageNode();
-  // bin/kvasir-server takes Node from the PATH.
-  process.env.PATH = `${dirname(node)}${delimiter}${process.env.PATH}`;
-  const failed = await measureRemaining(PUBLISHED_RUNS, journal, async (run) => {
-    console.log(`\n> npm run bench -- ${run}`);
+  // bin/kvasir-server takes Node from the PATH, and `kvasir benchmark` takes Valkey from there.
+  process.env.PATH = [dirname(node), join(VALKEY_PEER, 'bin'), process.env.PATH].join(delimiter);
+  const failed = await measureRemaining([...PUBLISHED_RUNS, ...PUBLISHED_SCRIPTS], journal, async (run) => {
+    console.log(`\n> ${run}`);
     await waitUntilIdle(maxLoadBefore(run));
-    return succeeds(node, 'bench/run.mjs', ...run.split(' '), ...inputsOf(run));
+    if (PUBLISHED_SCRIPTS.includes(run)) return succeeds('npm', 'run', run);
+    const inputs = run.startsWith('--compression ') ? sets.flatMap((path) => ['--values', path]) : [];
+    return succeeds(node, 'bench/run.mjs', ...run.split(' '), ...inputs);
   });
   if (failed.length > 0)
     throw new Error(`These runs failed. The same command repeats them:\n${failed.join('\n')}`);

@@ -5,10 +5,12 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseOptions } from '../../../bench/lib/command-line.js';
 import { imageNodeMajor } from '../../../bench/lib/published/image-node.js';
-import { inputsOfRuns } from '../../../bench/lib/published/inputs.js';
-import { maxLoadBefore, measureRemaining, PUBLISHED_RUNS } from '../../../bench/lib/published/runs.js';
-import { allScenarios, selectScenarios } from '../../../bench/lib/scenarios/catalog.js';
-import { headlineOf } from '../../../bench/lib/scenarios/types.js';
+import {
+  maxLoadBefore,
+  measureRemaining,
+  PUBLISHED_RUNS,
+  PUBLISHED_SCRIPTS,
+} from '../../../bench/lib/published/runs.js';
 import { findOutdatedResults } from '../../../scripts/release/results.js';
 
 function newFolder() {
@@ -22,39 +24,27 @@ test('each published run has valid options and repeats no mode', () => {
   expect(new Set(modes).size).toBe(modes.length);
 });
 
-test('each standard scenario is published once, and a headline with five rounds of five seconds', () => {
-  const all = allScenarios({ keys: 1000, valueSize: 64, savedKeys: 1000, loadSeconds: 1 });
-  const measured = PUBLISHED_RUNS.map((run) => parseOptions(run.split(' ')))
-    .filter(({ mode }) => mode === undefined)
-    .flatMap(({ flags, settings }) =>
-      selectScenarios(all, flags).map(({ name }) => [name, settings.rounds, settings.seconds]),
-    );
-  expect(measured).toEqual(
-    all.filter((s) => s.standard).map((s) => (headlineOf(s) ? [s.name, 5, 5] : [s.name, 3, 1])),
+test('the published set measures every page and section that the README cites', () => {
+  const readme = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
+  const runs = PUBLISHED_RUNS.map((run) => parseOptions(run.split(' ')));
+  const pages = [...runs.map(({ mode }) => mode), ...PUBLISHED_SCRIPTS.map((script) => script.split(':')[1])];
+  const sections = runs.flatMap(({ flags }) => flags.section?.split(',') ?? []);
+  const cited = [...readme.matchAll(/bench\/results\/([\w-]+)\.md(?:#([\w-]+))?/g)];
+  const missing = cited.filter(([, page, anchor]) =>
+    page === 'latest' ? !sections.some((prefix) => anchor?.startsWith(prefix)) : !pages.includes(page),
   );
+  expect(cited.length).toBeGreaterThan(10);
+  expect(missing.map(([link]) => link)).toEqual([]);
 });
 
 test('the runs whose page reports the load average wait for it to fall', () => {
   const standard = PUBLISHED_RUNS.filter((run) => parseOptions(run.split(' ')).mode === undefined);
   expect(standard).toHaveLength(2);
-  expect(PUBLISHED_RUNS.filter((run) => maxLoadBefore(run) < 0.5)).toEqual(standard);
+  expect(PUBLISHED_RUNS.filter((run) => maxLoadBefore(run) < 1)).toEqual(standard);
 });
 
 test.each(['--quick', '--only=get-1m', '--costs'])('--except is refused beside %s', (option) => {
   expect(() => parseOptions(['--except', 'lists', option])).toThrow('cannot be combined');
-});
-
-test('each run gets the modules or values that it needs, and a missing one is refused at the start', () => {
-  const path = newFolder();
-  const modules = ['--json-module', path, '--bloom-module', path, '--time-series-module', path];
-  const inputsOf = inputsOfRuns([...modules, '--values', path, '--values', tmpdir()]);
-  const runs = PUBLISHED_RUNS.map((run) => parseOptions([...run.split(' '), ...inputsOf(run)]));
-  const flagsOf = (name) => runs.find(({ mode }) => mode === name).flags;
-  expect(flagsOf('compression').values).toEqual([path, tmpdir()]);
-  expect(flagsOf('json')['json-module']).toBe(path);
-  expect(flagsOf('types')).toMatchObject({ 'bloom-module': path, 'time-series-module': path });
-  expect(() => inputsOfRuns(modules)).toThrow('with --values PATH');
-  expect(() => inputsOfRuns([...modules, '--values', join(path, 'absent')])).toThrow('does not exist');
 });
 
 test('the version of Node comes from the Dockerfile', () => {
