@@ -2,7 +2,7 @@
 services:
   kvasir:
     build: .
-    image: kvasir:0.10.0
+    image: kvasir:0.11.0
     command: [--maxmemory, 1gb]
     environment:
       KVASIR_PASSWORD: ${KVASIR_PASSWORD:?Set KVASIR_PASSWORD in the environment or in .env}

@@ -5,7 +5,7 @@ name: kvasir-group
 
 x-node: &node
   build: ..
-  image: kvasir:0.10.0
+  image: kvasir:0.11.0
   command:
     - --failover-group
     - main

@@ -7,7 +7,7 @@ resources:
 images:
   - name: kvasir
     # Add newName with the image's name in your registry.
-    newTag: 0.10.0
+    newTag: 0.11.0
 # The generated name has a hash, so a change of the file starts a rolling update.
 configMapGenerator:
   - name: kvasir
