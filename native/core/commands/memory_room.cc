@@ -107,7 +107,7 @@ MemoryRoom memory_room(const Call& call, size_t request_bytes) {
   return room;
 }
 
-bool check_growth(const Call& call, size_t bytes, size_t request_bytes) {
+bool check_memory_room(const Call& call, size_t bytes, size_t request_bytes) {
   const MemoryRoom room = memory_room(call, request_bytes);
   if (bytes <= room.bytes) return true;
   call.reply().error(refuse_oom(call, room.limit));

@@ -32,7 +32,7 @@ struct MemoryRoom {
 // value that it was sent as `request_bytes`.
 MemoryRoom memory_room(const Call& call, size_t request_bytes = 0);
 // Whether the command may allocate `bytes`. If not, replies with an error.
-bool check_growth(const Call& call, size_t bytes, size_t request_bytes = 0);
+bool check_memory_room(const Call& call, size_t bytes, size_t request_bytes = 0);
 
 // Whether database-maxmemory applies to a command that the client has sent, or runs in a script.
 bool obeys_database_limits(const Core& core, const Client& c, const Command& command);

@@ -136,7 +136,7 @@ class RedisMultiSet {
 
   bool copy_original(Value root, Document& document) {
     if (document.original) return true;
-    if (!check_growth(call_, planned_memory_ + memory_size(root))) return false;
+    if (!check_memory_room(call_, planned_memory_ + memory_size(root))) return false;
     document.original.emplace(root);
     return true;
   }

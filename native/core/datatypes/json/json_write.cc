@@ -151,7 +151,7 @@ class MultiSet {
     plan.budgeted_size = 0;
     const Value root = root_of(write_key(call_, plan.args[0]).view());
     const size_t used = mem_used();
-    if (!check_growth(call_, planned_memory_ + memory_size(root))) return false;
+    if (!check_memory_room(call_, planned_memory_ + memory_size(root))) return false;
     Owned copy(root);
     for (const int arg : plan.args) {
       const Parsed& parsed = value_of(arg);

@@ -256,7 +256,7 @@ void delete_key(const Call& call, KeyWriter& key, bool lazy) {
 bool check_padding_room(const Call& call, const KeyWriter& key, size_t size) {
   if (size <= kMinWorkingMemory || !is_limited_by_container_alone(call.core)) return true;
   const size_t old_size = key.exists() ? key.entry()->string_size() : 0;
-  return size <= old_size || check_growth(call, size - old_size);
+  return size <= old_size || check_memory_room(call, size - old_size);
 }
 
 bool check_string_size(const Call& call, int64_t size, size_t more) {

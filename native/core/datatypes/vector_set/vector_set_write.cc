@@ -84,7 +84,7 @@ const SetFormat* format_for(const Call& call, const KeyWriter& key, const SetSha
   if (!key.exists()) {
     // The set gets a copy of the projection's matrix.
     const size_t bytes = 2 * shape.input_dimensions * shape.dimensions * sizeof(float);
-    return check_growth(call, bytes, matrix.size) ? &fresh->emplace(shape, matrix) : nullptr;
+    return check_memory_room(call, bytes, matrix.size) ? &fresh->emplace(shape, matrix) : nullptr;
   }
   const VectorSet& set = VectorSet::of(key.view());
   const bool has_room =
