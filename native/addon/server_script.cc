@@ -167,7 +167,8 @@ void ServerObject::enter_program(Call& call, const ProgramCall& program) {
   const napi_value result = returned ? *returned : static_cast<napi_value>(on_terminated_.Call({}));
   program_strings_.clear();
   if (result == nullptr) throw Napi::Error::New(env);
-  if (int64_t n = 0; napi_get_value_int64(env, result, &n) == napi_ok) return call.reply().integer(n);
+  int64_t n = 0;
+  if (napi_get_value_int64(env, result, &n) == napi_ok) return call.reply().integer(n);
   const bool is_encoded = !returned || ends_[0] != 0;
   if (!program_strings_.add(env, result, program.text && !is_encoded))
     throw Napi::TypeError::New(env, "the result is not a byte string");

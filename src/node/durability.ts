@@ -30,8 +30,11 @@ export function parseDurability(word: string): Durability | null {
 }
 
 function wordOf(durability: Durability): string {
-  if (durability.kind === 'stopped')
-    return `clean-shutdown${durability.file === 'aof' ? '-aof' : ''}${durability.isEmpty ? '-empty' : ''}`;
+  if (durability.kind === 'stopped') {
+    if (durability.file === 'aof')
+      return durability.isEmpty ? 'clean-shutdown-aof-empty' : 'clean-shutdown-aof';
+    return durability.isEmpty ? 'clean-shutdown-empty' : 'clean-shutdown';
+  }
   if (durability.kind !== 'running') return durability.kind;
   const { aof } = durability;
   if (aof.kind === 'written') return `aof-written:${aof.boot}`;
