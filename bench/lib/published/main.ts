@@ -45,7 +45,7 @@ async function main(): Promise<void> {
   const node = findOrInstallImageNode();
   // bin/kvasir-server takes Node from the PATH, and `kvasir benchmark` takes Valkey from there.
   process.env.PATH = [dirname(node), join(VALKEY_PEER, 'bin'), process.env.PATH].join(delimiter);
-  const failed = await measureRemaining([...PUBLISHED_RUNS, ...PUBLISHED_SCRIPTS], journal, async (run) => {
+  const failed = await measureRemaining([...PUBLISHED_SCRIPTS, ...PUBLISHED_RUNS], journal, async (run) => {
     console.log(`\n> ${run}`);
     await waitUntilIdle(maxLoadBefore(run));
     if (PUBLISHED_SCRIPTS.includes(run)) return succeeds('npm', 'run', run);

@@ -8,19 +8,19 @@ import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 export const PUBLISHED_RUNS: readonly string[] = [
   '--section headlines --rounds 3 --seconds 2',
   '--section size,time,memory --rounds 3',
-  '--compression --rounds 3',
+  '--memory',
+  '--start',
+  '--sweep --rounds 3 --seconds 0.5',
   '--costs --rounds 3 --seconds 0.5',
+  '--stalls --rounds 3',
+  '--handover --tries 5',
+  '--peers --rounds 3',
   '--embedded --rounds 3',
+  '--compression --rounds 3',
   '--failover --rounds 3',
   '--features --rounds 3',
   '--gossip --rounds 3',
-  '--handover --tries 5',
-  '--memory',
   '--misses',
-  '--peers --rounds 3',
-  '--stalls --rounds 3',
-  '--start',
-  '--sweep --rounds 3 --seconds 0.5',
 ];
 /** The scripts of package.json that write a page with `kvasir benchmark`. */
 export const PUBLISHED_SCRIPTS: readonly string[] = ['bench:headlines', 'bench:journal'];
