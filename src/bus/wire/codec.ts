@@ -289,8 +289,7 @@ export function lightHeader(target: Buffer, type: number, length: number): void 
   writePrefix(target, type | LIGHT, length);
 }
 
-/** The body of PUBLISH and PUBLISHSHARD, which follows a full or a light header. */
-/** A whole light message, in a buffer from `allocate`. The strings are latin1 bytes. */
+/** A whole light PUBLISH or PUBLISHSHARD, in a buffer from `allocate`. The strings are latin1 bytes. */
 export function lightPublish(
   type: number,
   channel: string,
