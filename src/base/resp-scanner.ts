@@ -19,7 +19,7 @@ export class RespScanner {
   type = 0;
   /** The item's offset in the stream. */
   offset = 0;
-  /** The number in the item's first line: -1 for any negative one, NaN if the line has other characters, or an annotation has zeros. */
+  /** The number in the item's first line: -1 for any negative one, NaN if the line has other characters, zeros, or no CRLF. */
   number = 0;
   /** The start of an annotation after its `#`, or a bulk string that next() was asked to keep. Otherwise empty. */
   text = '';
@@ -30,6 +30,8 @@ export class RespScanner {
   #state: 'between' | 'line' | 'contents' = 'between';
   /** Of a bulk string and the CRLF that ends it. */
   #bytesLeft = 0;
+  /** The last piece has ended between a line's CR and its LF. */
+  #isAfterCr = false;
 
   /** The previous piece must be scanned to its end. */
   feed(piece: Buffer, from = 0): void {
@@ -92,16 +94,21 @@ export class RespScanner {
 
   #readLine(piece: Buffer): boolean {
     let { at, number } = this;
+    let isAfterCr = this.#isAfterCr;
     for (; at < piece.length && piece[at] !== LF; at++) {
       const byte = piece[at]!;
-      if (byte === CR) continue;
+      if (isAfterCr) number = Number.NaN;
+      isAfterCr = byte === CR;
+      if (isAfterCr) continue;
       if (this.type === ANNOTATION && byte !== 0) {
         if (this.text.length < LONGEST_ANNOTATION) this.text += String.fromCharCode(byte);
       } else if (byte >= ZERO && byte <= NINE) number = number < 0 ? -1 : number * 10 + byte - ZERO;
       else number = byte === MINUS ? -1 : Number.NaN;
     }
-    this.number = number;
-    this.at = Math.min(at + 1, piece.length);
-    return at < piece.length;
+    const hasEnded = at < piece.length;
+    this.number = hasEnded && !isAfterCr ? Number.NaN : number;
+    this.#isAfterCr = isAfterCr && !hasEnded;
+    this.at = hasEnded ? at + 1 : at;
+    return hasEnded;
   }
 }

@@ -326,6 +326,8 @@ test('the scanner finds the same wherever the log is cut, and nothing inside val
     ]);
   }
   expect(() => new LogScanner().scan(Buffer.from('*1\r\nPING\r\n'))).toThrow('damaged at offset 4');
+  for (const line of ['*1\n', '*1\r2\r\n', '*1\r\n$4\nPING\r\n', '#TS:17\n'])
+    expect(() => new LogScanner().scan(Buffer.from(line)), line).toThrow('damaged');
   for (const torn of ['#TS:17', '*1', '*1\r\n$4', ''])
     expect(() => new LogScanner().scan(Buffer.from(torn + '\0'.repeat(9))), torn).toThrow('damaged');
 });
