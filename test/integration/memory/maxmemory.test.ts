@@ -107,8 +107,13 @@ test('notifying clients of evicted keys does not evict more keys', async () => {
     await tracker.send('CLIENT', 'TRACKING', 'ON');
     await tracker.pipeline(keys.map((key) => ['GET', key]));
   }
-  await client.send('CONFIG', 'SET', 'maxmemory', String((await info('used_memory')) - 100_000));
-  expect(await info('evicted_keys')).toBeGreaterThan(0);
+  // The cron shrinks the clients' buffers, which can free the 100 KB before the limit is set.
+  await expect
+    .poll(async () => {
+      await client.send('CONFIG', 'SET', 'maxmemory', String((await info('used_memory')) - 100_000));
+      return info('evicted_keys');
+    })
+    .toBeGreaterThan(0);
   expect(await client.send('DBSIZE')).toBeGreaterThan(150);
   expect(await trackers[0]!.readPush()).toEqual(['invalidate', [expect.stringContaining('xxx')]]);
 });
