@@ -1,7 +1,7 @@
 /** A member's AOF has checksums. A member with a damaged one keeps its files, and takes data only from a complete copy. */
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { type GroupNode, settled, startGroup } from '../../support/group.js';
 import { KvasirProcess } from '../../support/kvasir-process.js';
 import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
@@ -108,7 +108,9 @@ test('CLUSTER RESET ends the wait for a copy, so the node can found another clus
   const mark = join(directory, 'dump.rdb.damaged');
   writeFileSync(mark, '');
   const options = ['--cluster-enabled', 'yes', '--durable-replication', 'yes', ...SAVES];
-  const client = await (await KvasirProcess.start(directory, options)).connect();
+  const server = await KvasirProcess.start(directory, options);
+  onTestFinished(() => server.kill());
+  const client = await server.connect();
   await expect.poll(() => client.send('CLUSTER', 'RESET')).toBe('OK');
   expect(existsSync(mark)).toBe(false);
   await client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 16383);
